@@ -17,7 +17,7 @@ from bench_scale import cluster
 from harness import machine
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.drivers.tikv.transaction_signs import Signs, transaction_signs
+from ycsbpy.databases.tikv.transaction_signs import Signs, transaction_signs
 
 BAR_S = 1.0
 SIZES = ((3, 3), (1000, 10), (100_000, 50))

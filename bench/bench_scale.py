@@ -108,7 +108,7 @@ def run(where: Cluster, threads: int, operations: int = OPERATIONS) -> tuple[Run
 async def client(pd: str, threads: int, operations: int) -> dict[str, float]:
     from ycsbpy.clock import SystemClock
     from ycsbpy.config import make_config
-    from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
+    from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
     from ycsbpy.ops import Phase
     from ycsbpy.runner.phases import run_phase
     from ycsbpy.runner.plan import PhasePlan

@@ -20,7 +20,7 @@ from harness import machine
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
+from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.minicluster import MiniCluster, NullCluster
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase

@@ -21,14 +21,25 @@ if TYPE_CHECKING:
 
 __all__ = ["OLD_DRIVERS", "OldModules", "current_driver", "keep_old_flag", "keep_old_names"]
 
-_TIKV_MODULES = ("pd_directory", "tikv_client", "tikv_driver", "tikv_native", "tikv_python")
+_TIKV_PACKAGE = "ycsbpy.drivers.tikv"
+_TIKV_MODULES = {
+    "pd_directory": "pd_directory",
+    "tikv_client": "rust_driver",
+    "tikv_driver": "driver",
+    "tikv_native": "native_driver",
+    "tikv_python": "python_driver",
+}
 _MODULES = {
     "ycsbpy.cluster.pdhttp": "ycsbpy.observe.pd_http",
     "ycsbpy.cluster.picture": "ycsbpy.observe.snapshot",
     "ycsbpy.cluster.verdict": "ycsbpy.observe.health",
     "ycsbpy.cluster.verification": "ycsbpy.observe.verification",
     "ycsbpy.cluster.waiting": "ycsbpy.observe.waiting",
-    **{f"ycsbpy.drivers.{name}": f"ycsbpy.drivers.tikv.{name}" for name in _TIKV_MODULES},
+    **{
+        f"{package}.{old}": f"ycsbpy.databases.tikv.{new}"
+        for package in ("ycsbpy.drivers", _TIKV_PACKAGE)
+        for old, new in _TIKV_MODULES.items()
+    },
     "ycsbpy.nullcluster": "ycsbpy.minicluster.null_cluster",
     "ycsbpy.parts": "ycsbpy.workload.compose",
     "ycsbpy.walk": "ycsbpy.commands.walk",
@@ -80,6 +91,8 @@ class OldModules:
     """Finds and loads modules by their old paths, for ``sys.meta_path``."""
 
     def find_spec(self, name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
+        if name == _TIKV_PACKAGE:  # an empty package, so that its old modules can be imported
+            return ModuleSpec(name, None, is_package=True)
         return ModuleSpec(name, self) if name in _MODULES else None  # type: ignore[arg-type]  # importlib.abc is slow
 
     def create_module(self, _spec: ModuleSpec) -> None: ...

@@ -1,5 +1,5 @@
 # A connection to Redis that many clients share. Part of channels.pyx. Which commands may be sent, where they go and
-# what their errors mean is in ycsbpy/drivers/servers/redis/sessions.py.
+# what their errors mean is in ycsbpy/databases/redis/sessions.py.
 
 from cxx_channels cimport OwnReplies, ReplyKind, write_head, write_word
 

@@ -1,5 +1,5 @@
 # A connection to an SQL server, with one statement at a time. Part of channels.pyx. What is rare is in
-# ycsbpy/drivers/servers/sql/sessions.py.
+# ycsbpy/databases/sql/sessions.py.
 
 from cpython.ref cimport Py_INCREF
 from cpython.tuple cimport PyTuple_New, PyTuple_SET_ITEM
@@ -18,7 +18,7 @@ cdef extern from "Python.h":
     void PyObject_GC_UnTrack(void*)
 
 
-cdef enum:  # `Effect` in ycsbpy/drivers/servers/sql/own_statements.py
+cdef enum:  # `Effect` in ycsbpy/databases/sql/statements/parsing.py
     READS
     WRITES
     STEERS

@@ -1,5 +1,5 @@
 # A statement for an SQL server, and a call of it with values. Part of sql_channel.pxi. What is rare is in
-# ycsbpy/drivers/servers/sql/: values.py, shapes.py and postgres_types.py.
+# ycsbpy/databases/sql/statements/: values.py, shapes.py and postgres_types.py.
 
 from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize
@@ -8,7 +8,7 @@ from libc.stdint cimport INT32_MAX, INT32_MIN
 from cxx_channels cimport is_whole
 
 
-cdef enum:  # `Kind` in ycsbpy/drivers/servers/sql/values.py
+cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
     OF_NULL
     OF_BOOLEAN
     OF_INTEGER

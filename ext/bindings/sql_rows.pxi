@@ -1,5 +1,5 @@
 # The rows of a load's inserts while they wait to be merged. Part of channels.pyx. What is rare is in
-# ycsbpy/drivers/servers/sql/merged_inserts.py.
+# ycsbpy/databases/sql/merged_inserts.py.
 
 from datetime import date as _date, datetime as _datetime
 

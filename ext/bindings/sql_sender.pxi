@@ -1,5 +1,5 @@
 # The usual life of an operation's session and of its transactions. Part of channels.pyx. What is rare is in the
-# subclasses, in ycsbpy/drivers/servers/sql/sessions.py.
+# subclasses, in ycsbpy/databases/sql/sessions.py.
 
 
 cdef class SqlSender:

@@ -42,7 +42,7 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
     monkeypatch.setattr(existing_table, "connected", connected)
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         existing_table.described("tikv", make_config({"recordcount": "100"}))
-    monkeypatch.setattr("ycsbpy.tikv.database.TikvDatabase.found", lambda *_, **__: nullcontext())
+    monkeypatch.setattr("ycsbpy.databases.tikv.database.TikvDatabase.found", lambda *_, **__: nullcontext())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         ycsbpy.run("workloada", driver=Failing())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):

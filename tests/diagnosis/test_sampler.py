@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.drivers.servers.sampler import Look, Sampler, Seen
-from ycsbpy.drivers.servers.watcher import Reading, Sample, ServerWatcher
+from ycsbpy.databases.common.sampler import Look, Sampler, Seen
+from ycsbpy.databases.common.watcher import Reading, Sample, ServerWatcher
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.known_fields import plain
 from ycsbpy.measure.waits import Activity, Wait

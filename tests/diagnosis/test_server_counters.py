@@ -8,8 +8,8 @@ import pytest
 import reportkit
 from phasekit import MS, Numbered, go, taking
 
+from ycsbpy.databases.common.watcher import Reading, Sample, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_again, diagnose_merged
-from ycsbpy.drivers.servers.watcher import Reading, Sample, ServerWatcher
 from ycsbpy.measure.diagnosis import Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Counters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount

@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 from tidb_recordings import answers, recorded, statement_counters
 
+from ycsbpy.databases.tidb.summary import grown, rows_of
 from ycsbpy.diagnosis.conclusion import diagnose_again
-from ycsbpy.drivers.servers.sql.tidb.summary import grown, rows_of
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.statement_words import words_of
 from ycsbpy.report.details import details

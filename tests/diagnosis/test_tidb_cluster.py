@@ -7,11 +7,11 @@ from types import SimpleNamespace
 import pytest
 from tidb_recordings import answers
 
+from ycsbpy.databases.tidb import nodes
+from ycsbpy.databases.tidb.cluster import check_same_cluster
+from ycsbpy.databases.tidb.regions import count_regions
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.tidb import nodes
-from ycsbpy.tidb.cluster import check_same_cluster
-from ycsbpy.tidb.regions import count_regions
 
 REGISTER = {"/tidb/server/info/8ee55783": json.dumps({"ip": "10.0.0.7", "status_port": 10080})}
 

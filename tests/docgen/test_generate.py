@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTIES, load_config
 from ycsbpy.docgen.properties import GENERATED, main, properties_page, workload_template
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS
+from ycsbpy.drivers.server_names import SERVER_DRIVERS
 
 if TYPE_CHECKING:
     import pytest

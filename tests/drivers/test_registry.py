@@ -16,7 +16,7 @@ from ycsbpy.drivers import registry
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import choose_driver, driver_class, driver_names, driver_properties
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS
+from ycsbpy.drivers.server_names import SERVER_DRIVERS
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ def without_tikv_client(monkeypatch: pytest.MonkeyPatch) -> None:
             raise ModuleNotFoundError("No module named 'tikv_client'", name="tikv_client")
         return real(name, *args, **kwargs)
 
-    monkeypatch.delitem(sys.modules, "ycsbpy.drivers.tikv.tikv_client", raising=False)
+    monkeypatch.delitem(sys.modules, "ycsbpy.databases.tikv.rust_driver", raising=False)
     monkeypatch.setattr(builtins, "__import__", imported)
 
 
@@ -163,7 +163,7 @@ def test_auto_takes_native_also_if_python_makes_the_calls(properties) -> None:
 
 @pytest.fixture
 def without_engine(monkeypatch):
-    monkeypatch.setattr("ycsbpy.drivers.tikv.tikv_native.find_spec", lambda _: None)
+    monkeypatch.setattr("ycsbpy.databases.tikv.native_driver.find_spec", lambda _: None)
 
 
 @pytest.mark.usefixtures("without_engine")
@@ -184,7 +184,7 @@ def test_auto_says_why_it_passed_one_over() -> None:
 
 def test_auto_takes_the_one_that_can_do_what_is_asked(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    monkeypatch.setattr("ycsbpy.drivers.tikv.tikv_native._has_tls", lambda: False)
+    monkeypatch.setattr("ycsbpy.databases.tikv.native_driver._has_tls", lambda: False)
     choice = choose_driver("tikv", make_config({"tikv.ca": certificates / "ca.pem"}))
     assert choice.name == "python"
     assert choice.reason == (

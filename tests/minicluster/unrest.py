@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Self
 from pdhelp import pd_get, transfer_leader
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.drivers.tikv.keyspace import KeyCodec
-from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.pre_split import split_and_scatter
 from ycsbpy.errors import ClusterError
-from ycsbpy.tikv.pre_split import split_and_scatter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -1,6 +1,6 @@
 """Checks that the native engine and the Python drivers interpret errors in the same way.
 
-The test compares ``ext/tikv/regions/verdict.hpp`` with ``ycsbpy/drivers/tikv/tikv_errors.py`` for every kind of region
+The test compares ``ext/tikv/regions/verdict.hpp`` with ``ycsbpy/databases/tikv/errors.py`` for every kind of region
 error, alone and with others, and for the messages of stores.
 """
 
@@ -16,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from native.http2_harness import build
 
-from ycsbpy.drivers.tikv.tikv_errors import REGION_ERRORS, Failure, Proof, region_failure, store_failure
+from ycsbpy.databases.tikv.errors import REGION_ERRORS, Failure, Proof, region_failure, store_failure
 from ycsbpy.proto import errorpb_pb2 as errorpb
 
 if TYPE_CHECKING:

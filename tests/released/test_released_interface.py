@@ -107,8 +107,10 @@ def test_old_flags_work_but_are_not_offered():
     assert "--interval" not in CliRunner().invoke(app, ["explain", "--help"]).output
 
 
-def test_the_old_path_of_a_driver():
-    assert old_module("ycsbpy.drivers.tikv_native").TikvNativeDriver is driver_class("native")
+@pytest.mark.parametrize("package", ["ycsbpy.drivers", "ycsbpy.drivers.tikv"])
+def test_the_old_path_of_a_driver(package):
+    assert old_module(f"{package}.tikv_native").TikvNativeDriver is driver_class("native")
+    assert old_module(f"{package}.tikv_python").TikvPythonDriver is driver_class("python")
 
 
 def test_a_trace_as_a_workload(tmp_path):

@@ -20,7 +20,7 @@ from ycsbpy.config import PROPERTY_TABLE, make_config
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
 from ycsbpy.drivers.registry import driver_properties
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS, aliases
+from ycsbpy.drivers.server_names import SERVER_DRIVERS, aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import inputs_of
 from ycsbpy.report.distinct_files import check_distinct, named

@@ -1,4 +1,4 @@
-"""``Rollback`` and ``expect=``. Real servers are in ``drivers/servers/integration/test_expected_refusals.py``."""
+"""``Rollback`` and ``expect=``. Real servers are in ``databases/common/integration/test_expected_refusals.py``."""
 
 import asyncio
 import contextlib

@@ -7,7 +7,7 @@ SHARED_TESTS = {
     "test_both_paths.py": (),
     "test_key_calls.py": (),
     "test_key_tables.py": (),
-    "test_own_sql_tables.py": (),
+    "test_sql_scenario_tables.py": (),
     "test_server_contract.py": (),
 }
 """The files whose tests of MariaDB also run on TiDB, each with the tests that do not."""

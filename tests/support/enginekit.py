@@ -10,13 +10,13 @@ from ycsbpy._native.engine import Engine
 from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
-from ycsbpy.drivers.tikv.keyspace import KeyCodec
-from ycsbpy.drivers.tikv.lock_answers import LockAnswers
-from ycsbpy.drivers.tikv.lookups import Lookups
-from ycsbpy.drivers.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.lock_answers import LockAnswers
+from ycsbpy.databases.tikv.lookups import Lookups
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.tikv.lock_questions import LockResolver
+    from ycsbpy.databases.tikv.lock_questions import LockResolver
 
 KINDS = 9
 SEED = 7

@@ -24,7 +24,7 @@ from standins import free_port
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.drivers.tikv.tikv_native import TikvNativeDriver
+from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.ops import Phase

@@ -9,7 +9,7 @@ NOT_IN_A_PLAIN_RUN = (
     *("ycsbpy.scenario.config", "ycsbpy.scenario.definition", "ycsbpy.scenario.script", "ycsbpy.tables.scenario_life"),
     *("ycsbpy.fleet.crew", "ycsbpy.report.page", "ycsbpy.report.junit", "ycsbpy.jobs.baseline", "ycsbpy.experiment"),
     *(
-        "ycsbpy.drivers.servers.sql.own_tables",
+        "ycsbpy.databases.sql.schema.scenario_tables",
         "ycsbpy.workload.trace",
         "ycsbpy.minicluster",
         "rich",

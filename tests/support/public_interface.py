@@ -15,7 +15,7 @@ import click
 from ycsbpy.cli.app import app
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.drivers.registry import driver_class
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS
+from ycsbpy.drivers.server_names import SERVER_DRIVERS
 
 
 def interface(modules):

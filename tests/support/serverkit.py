@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class, driver_properties
-from ycsbpy.drivers.servers.names import missing_library
+from ycsbpy.drivers.server_names import missing_library
 from ycsbpy.jobs import existing_table
 from ycsbpy.processes.child import python_environment
 from ycsbpy.testing.driver_contract import Session

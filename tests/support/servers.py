@@ -1,6 +1,6 @@
 """Real database servers on loopback, which tests and benchmarks start, kill, freeze and start again.
 
-To add a database, write a subclass of ``Server`` and list it in ``SERVERS``. The tests in ``tests/drivers/servers``
+To add a database, write a subclass of ``Server`` and list it in ``SERVERS``. The tests in ``tests/databases/common``
 then run on it. ``.ci/install-servers`` installs the programs.
 """
 

@@ -12,11 +12,11 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+from ycsbpy.databases.tidb import summary as statement_summary
+from ycsbpy.databases.tidb.nodes import figures_of, growth_of, with_requests
 from ycsbpy.diagnosis.conclusion import diagnose_again
-from ycsbpy.drivers.servers.sql.tidb import summary as statement_summary
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.document import from_json
-from ycsbpy.tidb.nodes import figures_of, growth_of, with_requests
 
 
 @cache

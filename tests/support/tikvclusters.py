@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from realcluster import PD_SERVER, TIKV_SERVER, RealCluster
 
 from ycsbpy.cluster.tikv import merged
-from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:

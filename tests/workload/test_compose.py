@@ -56,7 +56,7 @@ def test_what_is_composed_is_what_the_properties_say() -> None:
 
 def test_what_is_composed_runs_in_the_engine() -> None:
     config = make_config({**parts.compose(mix=parts.Mix(read=1)), "recordcount": 10, "tikv.pd": "x:1"})
-    native = pytest.importorskip("ycsbpy.drivers.tikv.tikv_native").TikvNativeDriver
+    native = pytest.importorskip("ycsbpy.databases.tikv.native_driver").TikvNativeDriver
     assert not not_native(native.from_config(config), make_workload(config, 1), PhasePlan(Phase.RUN, 10))
 
 

@@ -96,7 +96,7 @@ class Request:
 @final
 class SqlChannel(Channel):
     """Sends one statement at a time, in the order of ``submit``. ``errors`` makes the exceptions; see
-    ``drivers/servers/sql/channels.py``."""
+    ``databases/sql/channels.py``."""
 
     has_committed: bool
     """Set when a statement may have changed something for good."""
@@ -249,7 +249,7 @@ class Exchange:
 @final
 class RedisChannel(Channel):
     """Sends what is asked in one turn of the event loop with one write. The replies to one exchange may take
-    ``seconds`` and have ``most_bytes``. ``errors`` makes the exceptions; see ``drivers/servers/redis/channels.py``."""
+    ``seconds`` and have ``most_bytes``. ``errors`` makes the exceptions; see ``databases/redis/channels.py``."""
 
     def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, most_bytes: int, errors: Any) -> None: ...
     def ask(self, commands: bytes, count: int) -> Exchange:

@@ -153,7 +153,7 @@ def drivers(config: Config) -> list[Check]:
     """Check whether each driver can be imported and supports the user's own properties."""
     try:
         from ycsbpy.drivers.registry import DATABASE_TIKV, choose_driver, driver_names
-        from ycsbpy.drivers.servers.names import aliases
+        from ycsbpy.drivers.server_names import aliases
     except ImportError as error:  # a native module is missing
         return [Check("drivers", State.FAIL, " ".join(str(error).split()), needed=True)]
     checks = [_driver(name, config) for name in driver_names() if name not in (DATABASE_TIKV, *aliases())]
@@ -167,9 +167,9 @@ def drivers(config: Config) -> list[Check]:
 
 
 def _driver(name: str, config: Config) -> Check:
+    from ycsbpy.databases.tikv.driver import TikvDriver
     from ycsbpy.drivers.registry import driver_class
-    from ycsbpy.drivers.servers.names import SERVER_DRIVERS, incomplete_extra
-    from ycsbpy.drivers.tikv.tikv_driver import TikvDriver
+    from ycsbpy.drivers.server_names import SERVER_DRIVERS, incomplete_extra
 
     try:
         driver = driver_class(name)

@@ -76,7 +76,7 @@ def properties(ctx: click.Context, _parameter: click.Parameter, typed: str) -> l
 
 def _of_driver(typed: str) -> Sequence[Property]:
     """The properties of ``mysql`` for ``mysql.po``."""
-    from ycsbpy.drivers.servers.names import SERVER_DRIVERS, missing_library
+    from ycsbpy.drivers.server_names import SERVER_DRIVERS, missing_library
 
     name, dot, _ = typed.partition(".")
     if not dot or name not in SERVER_DRIVERS or missing_library(name):
@@ -143,7 +143,7 @@ def _values(ctx: click.Context, entry: Property, typed: str) -> list[CompletionI
 
 def _tikv_drivers(entry: Property) -> list[str]:
     from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
-    from ycsbpy.drivers.servers.names import SERVER_DRIVERS
+    from ycsbpy.drivers.server_names import SERVER_DRIVERS
 
     others = {DATABASE_TIKV, "memory", *SERVER_DRIVERS, *entry.choices}
     return [*entry.choices, *(name for name in driver_names() if name not in others)]

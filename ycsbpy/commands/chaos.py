@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Instance
-    from ycsbpy.drivers.tikv.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.jobs.job import Job, Say
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document

@@ -16,7 +16,7 @@ from ycsbpy.commands.chaos_scenario import require_checks, with_own_proofs
 from ycsbpy.commands.verify_economy import count_money
 from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
-from ycsbpy.drivers.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.job import Job

@@ -19,7 +19,7 @@ from ycsbpy.config.describe import kind_text, known_to, missing, tools_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.propsfile import format_properties
-from ycsbpy.drivers.servers.names import SERVERS
+from ycsbpy.drivers.server_names import SERVERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -47,10 +47,10 @@ _FLAGS = {
 }
 """The fields that are also attributes of drivers, with the types that count. The first release had the first three."""
 
-_TIKV_CATALOG = "ycsbpy.drivers.tikv.catalog:TikvCatalog"
-_TIKV_DATABASE = "ycsbpy.tikv.database:TikvDatabase"
+_TIKV_CATALOG = "ycsbpy.databases.tikv.catalog:TikvCatalog"
+_TIKV_DATABASE = "ycsbpy.databases.tikv.database:TikvDatabase"
 """What each driver that ``needs_tikv`` gets. They are imported when they are needed."""
-_TIDB_DATABASE = "ycsbpy.tidb.database:TidbDatabase"
+_TIDB_DATABASE = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

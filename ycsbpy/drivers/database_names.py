@@ -9,7 +9,7 @@ from __future__ import annotations
 from ycsbpy.config.config import BY_SCHEME, IN_URL, Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
 from ycsbpy.config.masking import remember
-from ycsbpy.drivers.servers.names import SERVERS
+from ycsbpy.drivers.server_names import SERVERS
 from ycsbpy.errors import UsageError
 
 __all__ = ["database_hint", "split_database"]

@@ -24,7 +24,7 @@ from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
-from ycsbpy.drivers.servers.names import SERVER_DRIVERS, SERVERS, incomplete_extra, missing_library
+from ycsbpy.drivers.server_names import SERVER_DRIVERS, SERVERS, incomplete_extra, missing_library
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import before_foreign_code
 
@@ -51,9 +51,9 @@ DATABASE_TIKV = "tikv"
 
 _BUILT_IN: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
-    "native": "ycsbpy.drivers.tikv.tikv_native:TikvNativeDriver",
-    "python": "ycsbpy.drivers.tikv.tikv_python:TikvPythonDriver",
-    "tikv-client": "ycsbpy.drivers.tikv.tikv_client:TikvClientDriver",
+    "native": "ycsbpy.databases.tikv.native_driver:TikvNativeDriver",
+    "python": "ycsbpy.databases.tikv.python_driver:TikvPythonDriver",
+    "tikv-client": "ycsbpy.databases.tikv.rust_driver:TikvClientDriver",
 }
 _BASIC = "basic"
 """What YCSB and go-ycsb call their database for tests."""

@@ -33,7 +33,7 @@ import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load
 from ycsbpy.fleet.worker_process import main; main(*start)"""
 _FOR_PHASES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
 """Modules that a job imports only when it runs a phase."""
-_FOR_DATABASES = ("ycsbpy.drivers.", "ycsbpy.tikv.", "ycsbpy.scenario.", "ycsbpy.tables.")
+_FOR_DATABASES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
 """The workers will need those modules of these packages that this process has needed."""
 
 

@@ -66,9 +66,9 @@ class RegionCounts:
 class Counters:
     """By how much the counters of ``servers`` servers grew in ``seconds`` around a phase, for all their clients.
 
-    ``growth`` has the names of ``drivers/servers/watcher.py``, and lacks those that the database does not count. It may
-    include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the driver
-    sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
+    ``growth`` has the names of ``databases/common/watcher.py``, and lacks those that the database does not count. It
+    may include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the
+    driver sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
     ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
     at the end, as after an election. ``waits`` are the samples of our own sessions, if the database has any.
     ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured. ``record_bytes`` is the size of a

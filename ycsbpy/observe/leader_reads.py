@@ -22,12 +22,12 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.drivers.tikv.keyspace import from_memcomparable, memcomparable
 from ycsbpy.observe.grpc_channel import call_problem, open_channel
 from ycsbpy.observe.health import LeaderReads
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import tikvpb_pb2 as tikvpb
+from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-// The requests of one call, and what their responses mean. They are those of `ycsbpy/drivers/servers/etcd/driver.py`.
+// The requests of one call, and what their responses mean. They are those of `ycsbpy/databases/etcd/driver.py`.
 //
 // Each record has one request. Several requests share a transaction, or several transactions one after the other. An
 // update reads all its records, and then writes those that it has found.

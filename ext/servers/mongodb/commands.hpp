@@ -1,4 +1,4 @@
-// Writes the commands of `ycsbpy/drivers/servers/mongodb/driver.py` as messages (OP_MSG).
+// Writes the commands of `ycsbpy/databases/mongodb/driver.py` as messages (OP_MSG).
 #pragma once
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 // A user's own statements in PostgreSQL's extended query protocol, with results as text.
 //
-// A statement is prepared for each combination of its parameters' types. ycsbpy/drivers/servers/sql/postgres_types.py
-// chooses these. A value is sent in binary form if it has its usual type, and otherwise as a text for the server to
-// read.
+// A statement is prepared for each combination of its parameters' types.
+// ycsbpy/databases/sql/statements/postgres_types.py chooses these. A value is sent in binary form if it has its usual
+// type, and otherwise as a text for the server to read.
 #pragma once
 
 #include <bit>

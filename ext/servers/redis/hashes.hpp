@@ -1,4 +1,4 @@
-// Records as hashes. `ycsbpy/drivers/servers/redis/hashes.py` has the same commands, and says why they are needed.
+// Records as hashes. `ycsbpy/databases/redis/hashes.py` has the same commands, and says why they are needed.
 #pragma once
 
 #include <algorithm>

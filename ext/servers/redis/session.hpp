@@ -21,7 +21,7 @@ using servers::Outcome;
 using servers::Row;
 using servers::Verb;
 
-/// What the sessions of a thread share. `ycsbpy/drivers/servers/redis/native.py` has the order of the settings.
+/// What the sessions of a thread share. `ycsbpy/databases/redis/native.py` has the order of the settings.
 struct Common {
     Common(servers::Context& given, const servers::Words& settings)
         : context(given),

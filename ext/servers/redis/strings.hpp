@@ -1,4 +1,4 @@
-// Records as strings with a JSON object. The commands are those of `ycsbpy/drivers/servers/redis/strings.py`.
+// Records as strings with a JSON object. The commands are those of `ycsbpy/databases/redis/strings.py`.
 #pragma once
 
 #include <algorithm>

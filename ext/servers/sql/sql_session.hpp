@@ -1,5 +1,5 @@
 // What a connection to any SQL server does with a call: the statements of its parts, their parameters, and what their
-// results mean. It is the same as in `ycsbpy/drivers/servers/sql/driver.py`. A derived class speaks the protocol.
+// results mean. It is the same as in `ycsbpy/databases/sql/driver.py`. A derived class speaks the protocol.
 #pragma once
 
 #include <algorithm>

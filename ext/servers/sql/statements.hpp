@@ -1,4 +1,4 @@
-// The statements of one thread. Python writes their texts (`ycsbpy/drivers/servers/sql/statements.py`).
+// The statements of one thread. Python writes their texts (`ycsbpy/databases/sql/record_statements.py`).
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // What the engine needs for the protocol of a database server. A codec does no I/O and reads no clock.
 //
-// Python has connected and logged in (`ycsbpy/drivers/servers/native_path.py`). Then a `Session` turns calls into
+// Python has connected and logged in (`ycsbpy/databases/common/native_path.py`). Then a `Session` turns calls into
 // bytes, and the bytes of replies into outcomes.
 #pragma once
 

@@ -1,5 +1,5 @@
 // go-ycsb's record for etcd and for Redis's strings: a JSON object with its values in base64.
-// `ycsbpy/drivers/servers/records.py` writes the same bytes. Names of fields must need no escapes.
+// `ycsbpy/databases/common/records.py` writes the same bytes. Names of fields must need no escapes.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 // One thread of the engine for database servers: its pools of connections, and the calls that wait for one.
 //
-// The outcomes are those of `ycsbpy/drivers/servers/calls.py`. Nothing is sent twice, and a call that is given up
+// The outcomes are those of `ycsbpy/databases/common/calls.py`. Nothing is sent twice, and a call that is given up
 // closes its connection, because nobody knows what that will deliver next. Free connections are used in turn, so that
 // several servers get even load at any rate.
 #pragma once
@@ -291,7 +291,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _is_busy = was_busy;
     }
 
-    /// The message shows that a connection leads to the wrong server. `ycsbpy/drivers/servers/renewals.py` has the
+    /// The message shows that a connection leads to the wrong server. `ycsbpy/databases/common/renewals.py` has the
     /// rule.
     void renew_connections(const Connection& misled, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[misled.pool];

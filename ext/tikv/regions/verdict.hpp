@@ -1,4 +1,4 @@
-// Decides what an error proves about a write and what to do next. The rules are those of drivers/tikv/tikv_errors.py.
+// Decides what an error proves about a write and what to do next. The rules are those of databases/tikv/errors.py.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Queue of questions about transactions to the control plane, and the answers. See drivers/tikv/lock_questions.py.
+// Queue of questions about transactions to the control plane, and the answers. See databases/tikv/lock_questions.py.
 #pragma once
 
 #include <chrono>

@@ -42,7 +42,7 @@ struct LockQuestion {
     std::int64_t deadline_ns = 0;  ///< the client waits until then
 };
 
-/// The first four values match `ycsbpy.drivers.tikv.lock_questions.LockState`.
+/// The first four values match `ycsbpy.databases.tikv.lock_questions.LockState`.
 enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, not_found_out = 4 };
 
 struct LockAnswer {

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from unrest import CHANGES, Unrest
 
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.tikv import tikv_driver
+from ycsbpy.databases.tikv import driver as tikv_driver
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:

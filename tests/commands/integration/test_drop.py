@@ -8,12 +8,12 @@ from click.testing import CliRunner, _NamedTextIOWrapper
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
+from ycsbpy.databases.tikv import deletion
+from ycsbpy.databases.tikv.region_calls import Call
 from ycsbpy.drivers.rowcodec import RowCodec
-from ycsbpy.drivers.tikv import deletion
-from ycsbpy.drivers.tikv.keyspace import memcomparable
-from ycsbpy.drivers.tikv.region_calls import Call
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+from ycsbpy.proto.memcomparable import memcomparable
 
 ROW = RowCodec(["field0"]).encode({"field0": b"value"})
 KINDS = pytest.mark.parametrize("kind", ["raw", "txn"])

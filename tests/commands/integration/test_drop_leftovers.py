@@ -10,10 +10,10 @@ from processes import until
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.drivers.tikv import deletion, leftovers
-from ycsbpy.drivers.tikv.keyspace import KeyCodec
-from ycsbpy.drivers.tikv.region_calls import Call
-from ycsbpy.drivers.tikv.tikv_python import new_calls
+from ycsbpy.databases.tikv import deletion, leftovers
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.python_driver import new_calls
+from ycsbpy.databases.tikv.region_calls import Call
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 pytestmark = pytest.mark.real

@@ -7,9 +7,10 @@ from scripted_cluster import ScriptedCluster, run
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.drivers.tikv import tikv_driver, tikv_python
-from ycsbpy.drivers.tikv.storage_api import check_api_version
-from ycsbpy.drivers.tikv.tikv_errors import store_failure
+from ycsbpy.databases.tikv import driver as tikv_driver
+from ycsbpy.databases.tikv import python_driver as tikv_python
+from ycsbpy.databases.tikv.errors import store_failure
+from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.errors import ClusterError, PropertyError, UsageError
 from ycsbpy.jobs.connection import connected
 

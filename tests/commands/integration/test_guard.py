@@ -11,22 +11,23 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.drivers.tikv import transaction_signs as signs
-from ycsbpy.drivers.tikv.keyspace import is_of_tidb, memcomparable
-from ycsbpy.drivers.tikv.pd_client import Calls, PdClient
-from ycsbpy.drivers.tikv.pd_directory import Disk, PdDirectory
-from ycsbpy.drivers.tikv.region_calls import CallFailed
-from ycsbpy.drivers.tikv.tikv_errors import UNREACHABLE_PD
-from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
+from ycsbpy.databases.tikv import disk_space
+from ycsbpy.databases.tikv import transaction_signs as signs
+from ycsbpy.databases.tikv.disk_reserve import Reserve, reserve_of
+from ycsbpy.databases.tikv.errors import UNREACHABLE_PD
+from ycsbpy.databases.tikv.find_cluster import Cluster
+from ycsbpy.databases.tikv.guard import OWN_CLUSTERS, Guard
+from ycsbpy.databases.tikv.keyspace import is_of_tidb
+from ycsbpy.databases.tikv.pd_client import Calls, PdClient
+from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
+from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.databases.tikv.region_calls import CallFailed
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.existing_table import ask, is_empty
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
-from ycsbpy.tikv import disk_space
-from ycsbpy.tikv.disk_reserve import Reserve, reserve_of
-from ycsbpy.tikv.find_cluster import Cluster
-from ycsbpy.tikv.guard import OWN_CLUSTERS, Guard
+from ycsbpy.proto.memcomparable import memcomparable
 
 OF_A_NEW_CLUSTER = [bytes.fromhex("7800000000000000FB"), bytes.fromhex("7800000100000000FB")]
 FOUND = "has transactional data (the column family write has the key"

@@ -15,7 +15,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
-from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
+from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.processes.child import python_environment
 from ycsbpy.report.document import read_document
 

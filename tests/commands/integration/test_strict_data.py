@@ -12,8 +12,8 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
+from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.rowcodec import record_key
-from ycsbpy.drivers.tikv.tikv_python import TikvPythonDriver
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:

@@ -86,8 +86,8 @@ PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM
 """Stands for ``pgbench -i``."""
 
 ELSEWHERE = {
-    "docs/databases.md": "it needs database servers; tests/drivers/servers/integration starts them",
-    "docs/scenarios.md": "test_own_sql_models.py runs the lesson",
+    "docs/databases.md": "it needs database servers; tests/databases starts them",
+    "docs/scenarios.md": "test_sql_models.py runs the lesson",
     "docs/keys.md": "test_scenario_commands.py runs its commands",
     "docs/tidb.md": "it needs a TiDB; .ci/real starts one",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",

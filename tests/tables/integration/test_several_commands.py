@@ -10,7 +10,7 @@ import pytest
 from processes import until
 
 import ycsbpy
-from ycsbpy.drivers.tikv.catalog import TikvCatalog
+from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.bench import perform
 from ycsbpy.jobs.described_job import job_for

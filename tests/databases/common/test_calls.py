@@ -1,0 +1,260 @@
+"""The pool and the time limit, with connections that are plain objects. Real servers are in ``integration``."""
+
+import asyncio
+import contextlib
+from types import SimpleNamespace
+
+import pytest
+
+from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.connections import Connector, Pool, SharedConnection
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+OK = Result(Outcome.OK)
+
+
+class Objects(Connector):
+    place = "the test's server"
+
+    def __init__(self):
+        self.made, self.room = [], 1000
+
+    async def connect(self):
+        await asyncio.sleep(0)
+        if sum(one.open for one in self.made) >= self.room:
+            raise OSError("no\nroom")
+        self.made.append(SimpleNamespace(open=True))
+        return self.made[-1]
+
+    def abort(self, connection):
+        connection.open = False
+
+    def is_open(self, connection):
+        return connection.open
+
+
+def refusal(error):
+    return Result(Outcome[error.args[0]], error="refused") if isinstance(error, KeyError) else None
+
+
+async def answer(connection):
+    await asyncio.sleep(0)
+    return OK
+
+
+async def hang(connection):
+    await asyncio.Event().wait()
+
+
+async def fail(connection, error):
+    raise error
+
+
+def test_calls_queue_in_their_order():
+    async def main():
+        calls, pool, order = Calls(60, refusal), Pool(Objects(), 2), []
+
+        async def work(connection, number):
+            order.append(number)
+            return await answer(connection)
+
+        assert await asyncio.gather(*(calls.run(pool, READS, work, number) for number in range(20))) == [OK] * 20
+        assert (order, len(pool.connector.made)) == (list(range(20)), 2)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+@pytest.mark.parametrize(
+    ("work", "if_lost", "outcome", "error", "connections"),
+    [
+        ((hang,), READS, Outcome.FAILED, "timeout", 2),
+        ((hang,), WRITES, Outcome.UNKNOWN, "timeout", 2),
+        ((fail, OSError()), READS, Outcome.FAILED, "connection_lost", 2),
+        ((fail, OSError()), WRITES, Outcome.UNKNOWN, "connection_lost", 2),
+        ((fail, KeyError("FAILED")), WRITES, Outcome.FAILED, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), WRITES, Outcome.UNKNOWN, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), READS, Outcome.FAILED, "refused", 1),
+    ],
+)
+def test_what_a_failure_means(kind, work, if_lost, outcome, error, connections):
+    async def main():
+        calls, pool = Calls(0.05, refusal), kind(Objects())
+        await pool.open()
+        result = await calls.run(pool, if_lost, *work)
+        assert (result.outcome, result.error, asyncio.current_task().cancelling()) == (outcome, error, 0)
+        calls.seconds = 60
+        assert await calls.run(pool, READS, answer) == OK
+        assert len(pool.connector.made) == connections
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+def test_a_write_that_found_no_server_has_failed_and_a_later_one_waits_for_it(kind):
+    async def main():
+        pool = kind(Objects())
+        await pool.open()
+        pool.connector.made[0].open, pool.connector.room = False, 0
+        result = await Calls(0.2, refusal).run(pool, WRITES, answer)
+        assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
+        asyncio.get_running_loop().call_later(0.02, setattr, pool.connector, "room", 1)
+        assert await Calls(60, refusal).run(pool, WRITES, answer) == OK
+
+    asyncio.run(main())
+
+
+def test_cancelled_calls_stay_cancelled_and_leave_their_places():
+    async def main():
+        calls, pool = Calls(60, refusal), Pool(Objects(), 1)
+        await pool.open()
+        tasks = [asyncio.create_task(calls.run(pool, WRITES, hang)) for _ in range(3)]
+        await asyncio.sleep(0)
+        for task in tasks:
+            task.cancel()
+            await asyncio.sleep(0)
+        await asyncio.wait(tasks)
+        assert all(task.cancelled() for task in tasks)
+        assert await calls.run(pool, READS, answer) == OK
+        assert sum(one.open for one in pool.connector.made) == 1
+
+    asyncio.run(main())
+
+
+def reported(scene):
+    with logging_to(ConnectionLog()) as log:
+        asyncio.run(scene)
+    return {problem.title: problem.text for problem in log.problems()}
+
+
+@pytest.mark.parametrize("is_idle", [True, False])
+@pytest.mark.parametrize(("lost", "is_left_out"), [((1,), False), ((0, 1), False), ((1, 3), True)])
+def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_out, is_idle):
+    class TwoServers(Objects):
+        def place_of(self, connection):
+            return f"server {connection.number % 2}"
+
+    async def work(connection):
+        if connection.number in lost:
+            raise OSError
+
+    async def main():
+        calls, pool = Calls(60, refusal), Pool(TwoServers())
+        await pool.fill(4)
+        for number, connection in enumerate(pool.connector.made):
+            connection.number, connection.open = number, not (is_idle and number in lost)
+        for _ in range(8):
+            await calls.run(pool, READS, work)
+
+    problems = reported(main())
+    servers = ", ".join(sorted({f"server {number % 2}" for number in lost}))
+    assert problems["Connections lost"].startswith(f"{len(lost)} to {servers} broke")
+    assert problems["Connections lost"].endswith("none was made again")
+    assert problems.get("Server left out", "").startswith("server 1: ") == is_left_out
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+@pytest.mark.parametrize("asks", [True, False])
+def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
+    async def main():
+        calls, pool = Calls(60, refusal), kind(Objects())
+        await pool.open()
+        task = asyncio.create_task(calls.ask(pool, hang) if asks else calls.run(pool, READS, hang))
+        await asyncio.sleep(0)
+        task.cancel()
+        await asyncio.wait([task])
+        assert await calls.run(pool, READS, answer) == OK
+        assert len(pool.connector.made) == 2
+        pool.close()
+
+    assert not reported(main())
+
+
+def test_the_pause_between_renewals_grows_and_is_forgotten():
+    now = SimpleNamespace(s=0.0)
+    renewals, rounds = Renewals(clock=lambda: now.s), []
+    for eighths in [*range(16 * 8), *range(100 * 8, 101 * 8)]:
+        now.s = eighths / 8
+        if renewals.begin_round("one"):
+            rounds.append(now.s)
+    assert rounds == [0, 0.25, 0.75, 1.75, 3.75, 7.75, 11.75, 15.75, 100, 100.25, 100.75]
+    assert renewals.is_outdated("one", renewals.rounds - 1)
+    assert not renewals.is_outdated("one", renewals.rounds)
+    assert not renewals.is_outdated("another", 0)
+
+
+class Demoted(Objects):
+    """Its refusals show the wrong server, and its time stands still."""
+
+    def __init__(self):
+        super().__init__()
+        self.renewals = Renewals(["refused"], clock=lambda: 0.0)
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
+    async def main():
+        connector = Demoted()
+        calls, pool, for_notes = Calls(60, refusal), kind(connector), kind(connector)
+        await for_notes.open()
+        for _ in range(100):
+            assert (await calls.run(pool, WRITES, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
+        assert await calls.ask(for_notes, answer) == OK
+        assert [one.open for one in connector.made] == [False, False, True, True]
+
+    problems = reported(main())
+    assert list(problems) == ["Connections renewed"]
+    assert problems["Connections renewed"].startswith("once")
+
+
+@pytest.mark.parametrize("kind", [Pool, SharedConnection])
+@pytest.mark.parametrize(("outcome", "tries"), [("FAILED", 2), ("UNKNOWN", 1)])
+def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_applied_it(kind, outcome, tries):
+    async def main():
+        pool = kind(Demoted())
+        with pytest.raises(ClusterError):
+            await Calls(60, refusal).ask(pool, fail, KeyError(outcome))
+        assert len(pool.connector.made) == tries
+
+    asyncio.run(main())
+
+
+def test_a_call_without_a_connection_is_told_about_its_own_server():
+    async def main():
+        calls, dead, busy = Calls(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
+        dead.connector.room = 0
+        await calls.run(dead, READS, answer)
+        assert (await calls.run(busy, READS, answer)).detail.startswith("no connection within")
+
+    asyncio.run(main())
+
+
+def test_a_server_without_room_for_all_clients_is_one_line():
+    async def main():
+        pool = Pool(Objects())
+        pool.connector.room = 20
+        with pytest.raises(ClusterError, match=r"server: no room \(50 clients need a connection each, and 20 got one"):
+            await pool.fill(50)
+        assert not any(one.open for one in pool.connector.made)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("room", [0, 1])
+def test_the_limit_holds_if_a_library_swallows_the_cancellation(room):
+    class Swallowing(Objects):
+        async def connect(self):
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            return await super().connect()
+
+    async def main():
+        pool = Pool(Swallowing())
+        pool.connector.room = room
+        result = await Calls(0.02, refusal).run(pool, WRITES, hang)
+        assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
+
+    asyncio.run(main())

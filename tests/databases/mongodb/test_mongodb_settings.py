@@ -1,0 +1,68 @@
+"""A setting of MongoDB that has no effect is named, and the line about writes follows from the server's answers."""
+
+import asyncio
+
+import pytest
+
+pytest.importorskip("pymongo")
+
+from ycsbpy.config import make_config
+from ycsbpy.databases.mongodb.sessions import MongoConnector
+from ycsbpy.databases.mongodb.unused_settings import unused_settings
+from ycsbpy.databases.mongodb.write_concern import write_setup
+from ycsbpy.drivers.registry import driver_properties
+
+LOGIN = {"mongodb.username": "me", "mongodb.password": "word"}
+
+
+@pytest.mark.parametrize(
+    ("url", "properties", "named"),
+    [
+        ("127.0.0.1:1/?w=1&retryWrites=false&appName=mine", {}, ""),
+        ("127.0.0.1:1/?retryWrites=true", {}, "retryWrites=true has no effect"),
+        ("127.0.0.1:1/?maxPoolSize=5", {}, "maxPoolSize=5 has no effect"),
+        ("127.0.0.1:1/?minPoolSize=5", {}, "in the native engine"),
+        ("127.0.0.1:1/?minPoolSize=5", {"engine": "python"}, ""),
+        ("127.0.0.1:1/?tlsInsecure=true", {}, "does not turn on TLS"),
+        ("127.0.0.1:1", {"mongodb.tls_skip_verify": True}, "no effect without tls=true"),
+        ("127.0.0.1:1/?tls=true", {"mongodb.tls_skip_verify": True}, ""),
+        ("127.0.0.1:1", {"mongodb.authdb": "app"}, "no effect without mongodb.username"),
+        ("you:secret@127.0.0.1:1", LOGIN, "its user has no effect"),
+        ("you@127.0.0.1:1", {"mongodb.password": "word"}, ""),
+        ("127.0.0.1:1/?authSource=app", LOGIN, "set mongodb.authdb"),
+    ],
+)
+def test_a_setting_without_effect_is_named(url, properties, named):
+    config = make_config({"mongodb.url": f"mongodb://{url}", **properties}, extra=driver_properties("mongodb"))
+    warnings = unused_settings(config, MongoConnector(config))
+    assert [named in warning for warning in warnings] == ([True] if named else [])
+
+
+SINGLE_7, SINGLE_8 = {"maxWireVersion": 21}, {"maxWireVersion": 25}
+MEMBER, ROUTER = {"setName": "set", "hosts": ["a", "b", "c"]}, {"msg": "isdbgrid"}
+THREE = {"members": [{}, {}, {}]}
+MAJORITY = {"w": "majority"}
+
+
+@pytest.mark.parametrize(
+    ("hello", "config", "concern", "expected"),
+    [
+        (SINGLE_8, {}, MAJORITY, (False, 1, 1)),
+        (SINGLE_7, {}, MAJORITY, (True, 1, 1)),
+        (SINGLE_8, {}, {"j": True}, (True, 1, 1)),
+        (MEMBER, THREE, {**MAJORITY, "j": False}, (True, 2, 3)),
+        (MEMBER, {**THREE, "writeConcernMajorityJournalDefault": False}, MAJORITY, (False, 2, 3)),
+        (MEMBER, {"members": [{}, {}, {"arbiterOnly": True}]}, MAJORITY, (True, 2, 2)),
+        (MEMBER, THREE, {"w": 5}, (False, 0, 3)),
+        (MEMBER, {}, MAJORITY, (None, 0, 0)),  # the user may not read the settings
+        (MEMBER, THREE, {}, (None, 0, 0)),  # nor the default write concern
+        (ROUTER, {}, MAJORITY, (None, 0, 0)),
+        ({**MEMBER, "me": "a.b.eu-west-1.docdb.amazonaws.com:27017"}, THREE, {"w": 1}, (None, 0, 0)),
+    ],
+)
+def test_what_a_write_waits_for(hello, config, concern, expected):
+    async def ask(command):
+        return {"config": config} if config and "replSetGetConfig" in command else {}
+
+    setup = asyncio.run(write_setup(ask, hello, concern, "ycsb"))
+    assert (setup.syncs, setup.copies, setup.replicas) == expected

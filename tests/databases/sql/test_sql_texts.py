@@ -1,0 +1,126 @@
+"""What ycsbpy reads in the text of a user's statement, and how it writes values."""
+
+import datetime as dt
+
+import pytest
+
+from ycsbpy.databases.sql.plain_inserts import parts_of_insert
+from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, Place, find_marks, parse
+from ycsbpy.databases.sql.statements.scripts import split_script
+from ycsbpy.databases.sql.statements.session_changes import changes_session
+from ycsbpy.databases.sql.statements.values import postgres_value
+from ycsbpy.errors import NotSupportedError
+
+
+@pytest.mark.parametrize(
+    ("text", "syntax"),
+    [
+        ("COPY item (id) FROM STDIN", POSTGRES),
+        ("/* all */ copy (SELECT 1) to\nstdout", POSTGRES),
+        ("LOAD DATA LOCAL INFILE 'items.csv' INTO TABLE item", MYSQL),
+    ],
+)
+def test_a_statement_with_a_stream_is_refused(text, syntax):
+    with pytest.raises(NotSupportedError, match="does not support"):
+        parse(text, syntax)
+
+
+def test_a_file_of_the_server_is_no_stream():
+    assert parse("COPY item FROM '/from stdin'", POSTGRES).text
+    assert parse("LOAD DATA INFILE 'local infile' INTO TABLE item", MYSQL).text
+
+
+@pytest.mark.parametrize(
+    ("condition", "place", "width"),
+    [
+        ("id >= $1 ORDER BY id", Place.COMPARED, 0),
+        ("$1 < id", Place.COMPARED, 0),
+        ("id BETWEEN 1 AND $1", Place.COMPARED, 0),
+        ("id IN (1, $1)", Place.COMPARED, 0),
+        ("id = $1 / 2", Place.ELSEWHERE, 0),
+        ("id / $1 = 2", Place.ELSEWHERE, 0),
+        ("at > now() - $1", Place.IN_SUM, 0),
+        ("at > date_sub(now(), $1)", Place.IN_SUM, 0),
+        ("id IN /* ( */ ($1)", Place.IN, 1),
+        ("f(a, b) NOT IN ($1)", Place.NOT_IN, 1),
+        ("(a, f(b, c), ',') IN ($1)", Place.IN, 3),
+        ("name = 'IN ($1)' OR f($1)", Place.ELSEWHERE, 0),
+    ],
+)
+def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
+    [mark] = find_marks(f"SELECT 1 FROM item WHERE {condition}", POSTGRES)
+    assert (mark.place, mark.width) == (place, width)
+
+
+def test_an_interval_is_written_in_hours():
+    intervals = [dt.timedelta(days=2, seconds=61), dt.timedelta(microseconds=-1), dt.timedelta()]
+    assert [postgres_value(interval).text for interval in intervals] == ["48:01:01", "-00:00:00.000001", "00:00:00"]
+
+
+@pytest.mark.parametrize(
+    ("row", "is_plain"),
+    [
+        ("($1, -1.5, 'a (b', NULL, DEFAULT, $2::int)", True),
+        ("(now(), CURRENT_TIMESTAMP(6), lower(concat($1, 'x')), ($2 + 1) * 2)", True),
+        ("($1, LAST_INSERT_ID())", False),
+        ("(lower(own_function($1)))", False),
+        ("((SELECT 1))", False),
+        ("($1), ($2)", False),
+        ("($1) RETURNING (id)", False),
+        ("($1) ON DUPLICATE KEY UPDATE n = abs(n)", False),
+    ],
+)
+def test_only_an_insert_with_a_known_answer_is_plain(row, is_plain):
+    assert (parts_of_insert(f"INSERT INTO item VALUES {row}") is not None) == is_plain
+
+
+PROCEDURE = "CREATE PROCEDURE p() BEGIN IF 1 THEN SELECT begin, end FROM t; END IF; SELECT ';'; END"
+ATOMIC = "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT 1; SELECT CASE WHEN true THEN 2 END; END"
+QUOTED = "DO $a$ $$; \\x $a$"
+RULE = "CREATE RULE r AS ON INSERT TO t DO (SELECT E'\\';'; SELECT '\\')"
+TRIGGER = "/*!50003 CREATE*/ /*!50003 TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN /* it's */ DO 1; END */"
+
+
+@pytest.mark.parametrize(
+    ("script", "syntax", "statements"),
+    [
+        ("SELECT ';'; -- one; two", POSTGRES, None),
+        (f"{ATOMIC};", POSTGRES, None),
+        (f"{PROCEDURE};", MYSQL, None),
+        ("BEGIN NOT ATOMIC SELECT 1; END", MYSQL, None),
+        ("CREATE TABLE t (\ndelimiter int)", MYSQL, None),
+        ("\ufeff\\restrict k\nSELECT 1;;\n\\unrestrict k\n", POSTGRES, ["SELECT 1"]),
+        (f"{QUOTED};{ATOMIC};/*;*/{RULE};END", POSTGRES, [QUOTED, ATOMIC, RULE, "END"]),
+        (f"{PROCEDURE};DO 1;{PROCEDURE};#;\nDO `;`", MYSQL, [PROCEDURE, "DO 1", PROCEDURE, "DO `;`"]),
+        (f"delimiter $$\n{PROCEDURE}$$\nDELIMITER ;\n--\nDO 1;\n--", MYSQL, [PROCEDURE, "DO 1"]),
+        (f"/*M!999999\\- sandbox */\n/*!4 SET a=1 */;\nDELIMITER ;;\n{TRIGGER};;", MYSQL, ["/*!4 SET a=1 */", TRIGGER]),
+    ],
+)
+def test_a_script_is_divided_into_its_statements(script, syntax, statements):
+    steps = split_script(script, syntax)
+    assert (steps and [step.text for step in steps]) == statements
+
+
+def test_a_command_of_psql_is_refused():
+    with pytest.raises(NotSupportedError, match=r"\\connect"):
+        split_script("\\connect other\nSELECT 1;", POSTGRES)
+
+
+@pytest.mark.parametrize(
+    ("text", "on_postgres", "on_mysql"),
+    [
+        ("/* why */ SET search_path = app", True, True),
+        ("SET @customer = 7", True, True),
+        ("SET LOCAL lock_timeout = 1", False, True),
+        ("SET GLOBAL max_connections = 9", False, False),
+        ("SET @@global.max_connections = 9", False, False),
+        ("SELECT set_config('app.tenant', $1, false)", True, True),
+        ("SELECT pg_catalog.set_config('app.tenant', $1, true)", False, False),
+        ("CREATE TEMPORARY TABLE t (id int)", True, True),
+        ("PREPARE one AS SELECT 1", True, True),
+        ("LOAD DATA INFILE 'f' INTO TABLE t", False, False),
+        ("UPDATE t SET a = 1", False, False),
+    ],
+)
+def test_which_statements_change_only_their_session(text, on_postgres, on_mysql):
+    assert (changes_session(text, POSTGRES), changes_session(text, MYSQL)) == (on_postgres, on_mysql)

@@ -1,0 +1,212 @@
+"""Makes calls on a server: each within a time limit, on a connection that works, and with an outcome that is true.
+
+=========================================================  ==========  ===========
+What happened                                              A read      A write
+=========================================================  ==========  ===========
+No connection within the time limit, so nothing was sent   ``FAILED``  ``FAILED``
+The server answered with an error                          ``FAILED``  as ``refusal`` says
+The connection was lost, or no answer came in time         ``FAILED``  ``UNKNOWN``
+=========================================================  ==========  ===========
+
+Nothing is sent twice. While the server is away, a call tries to connect until its time is over. After an answer
+such as "read only", later calls get new connections (``renewals.py``). A call without an answer is cancelled in the
+server (``cancellations.py``).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from time import monotonic
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.errors import ClusterError, YcsbpyError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    from ycsbpy.databases.common.connections import Connections
+
+__all__ = ["READS", "WRITES", "Calls", "take_connection"]
+
+C = TypeVar("C")
+T = TypeVar("T")
+
+READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
+"""What a call does, as its outcome if the answer is lost."""
+
+_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
+
+
+class _WrongServerError(ClusterError):
+    """An answer such as "read only" has proved that a call was not applied."""
+
+
+async def take_connection(connections: Connections[C], seconds: float) -> C:
+    """Wait for a connection, and try again while the server is away. Raises ``ClusterError`` after ``seconds``."""
+    pause, reason = _FIRST_PAUSE_S, f"no connection within {seconds:g} s"
+    with suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            while True:
+                try:
+                    return await connections.take()
+                except ClusterError as error:
+                    reason = str(error)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, _LONGEST_PAUSE_S)
+    raise ClusterError(reason)
+
+
+class Calls:
+    """The calls of one driver, on one event loop.
+
+    ``refusal`` gets what the library has raised. If that leaves the connection usable, as an answer of the server does,
+    it returns the result of a write: ``FAILED``, or ``UNKNOWN`` if the server itself does not know. Otherwise it
+    returns ``None``.
+
+    All calls have the same limit, so they expire in the order in which they began. One timer for the oldest is enough.
+    """
+
+    def __init__(self, seconds: float, refusal: Callable[[Exception], Result | None]) -> None:
+        self.seconds = seconds
+        self._refusal = refusal
+        self._begun: dict[asyncio.Task[Any], float] = {}
+        self._timer: asyncio.TimerHandle | None = None
+        self._why_unconnected: dict[Connections[Any], str] = {}
+
+    async def run(
+        self, connections: Connections[C], if_lost: Outcome, work: Callable[..., Awaitable[T]], *arguments: Any
+    ) -> T | Result:
+        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``if_lost`` is ``READS`` or
+        ``WRITES``. ``work`` must not call ``run``."""
+        task = asyncio.current_task()
+        assert task is not None
+        self._begun[task] = monotonic()
+        if self._timer is None:
+            self._timer = task.get_loop().call_later(self.seconds, self._expire)
+        connection = connections.take_idle()
+        try:
+            if connection is None:
+                connection = await self._connection(connections, task)
+            answer = await work(connection, *arguments)
+        except asyncio.CancelledError:
+            if connection is not None:
+                connections.give_up(connection, is_lost=task not in self._begun)
+            if task in self._begun or task.uncancel():  # somebody else has cancelled it
+                raise
+            return self._too_late(connections, if_lost, was_sent=connection is not None)
+        except Exception as error:
+            if connection is None:
+                raise
+            if task not in self._begun:  # the library has turned the cancellation into an error
+                task.uncancel()
+                connections.give_up(connection)
+                return self._too_late(connections, if_lost, was_sent=True)
+            return self._failure(connections, connection, error, if_lost)
+        else:
+            if task not in self._begun:  # the answer came at the last moment
+                task.uncancel()
+            connections.give_back(connection)
+            return answer
+        finally:
+            self._begun.pop(task, None)
+
+    async def ask(
+        self, connections: Connections[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
+    ) -> T:
+        """Like ``run``, for rare calls such as those of a ``Catalog``: it tries only once to connect, and raises
+        ``ClusterError`` for a failure. ``seconds`` is another time limit. ``work`` may raise ycsbpy's own errors.
+
+        If the wrong server has refused the work, it is tried once more on a new connection."""
+        try:
+            return await self._ask_once(connections, work, arguments, seconds or self.seconds)
+        except _WrongServerError:
+            return await self._ask_once(connections, work, arguments, seconds or self.seconds)
+
+    async def _ask_once(
+        self, connections: Connections[C], work: Callable[..., Awaitable[T]], arguments: Sequence[Any], seconds: float
+    ) -> T:
+        connector = connections.connector
+        place, connection, is_usable, is_lost = connector.place, None, False, True
+        try:
+            async with asyncio.timeout(seconds):
+                connection = await connections.take()
+                place = connector.place_of(connection)
+                answer = await work(connection, *arguments)
+            is_usable = True
+        except YcsbpyError:
+            is_usable = True
+            raise
+        except asyncio.CancelledError:
+            is_lost = False
+            raise
+        except TimeoutError:
+            raise ClusterError(f"{place}: no answer within {seconds:g} s") from None
+        except Exception as error:
+            refusal = self._refusal(error)
+            if connection is not None and refusal is not None and connector.renewals.is_sign(refusal):
+                connector.renewals.note_sign(place, refusal.detail)
+                connections.retire(connection)
+                connection = None
+                kind = _WrongServerError if refusal.outcome is Outcome.FAILED else ClusterError
+                raise kind(f"{place}: {refusal.detail}") from error
+            is_usable = refusal is not None
+            raise ClusterError(f"{place}: {(refusal and refusal.detail) or one_line(error)}") from error
+        finally:
+            if connection is not None and is_usable:
+                connections.give_back(connection)
+            elif connection is not None:
+                connections.give_up(connection, is_lost=is_lost)
+        return answer
+
+    def close(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
+    async def _connection(self, connections: Connections[C], task: asyncio.Task[Any]) -> C:
+        """Libraries connect with ``wait_for``, which can swallow a cancellation in Python 3.11. It is raised here."""
+        pause, cancellations = _FIRST_PAUSE_S, task.cancelling()
+        while task.cancelling() == cancellations:
+            try:
+                connection = await connections.take()
+            except ClusterError as error:
+                self._why_unconnected[connections] = str(error)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, _LONGEST_PAUSE_S)
+            else:
+                self._why_unconnected.pop(connections, None)
+                if task.cancelling() == cancellations:
+                    return connection
+                connections.give_back(connection)
+        raise asyncio.CancelledError
+
+    def _failure(self, connections: Connections[C], connection: C, error: Exception, if_lost: Outcome) -> Result:
+        refusal = self._refusal(error)
+        if refusal is None:
+            connections.give_up(connection)
+            return Result(if_lost, error="connection_lost", detail=one_line(error))
+        connector = connections.connector
+        if connector.renewals.is_sign(refusal):
+            connector.renewals.note_sign(connector.place_of(connection), refusal.detail)
+        connections.give_back(connection)
+        return refusal._replace(outcome=min(refusal.outcome, if_lost))
+
+    def _too_late(self, connections: Connections[C], if_lost: Outcome, *, was_sent: bool) -> Result:
+        if was_sent:
+            return Result(if_lost, error="timeout", detail=f"no answer within {self.seconds:g} s")
+        detail = self._why_unconnected.get(connections) or f"no connection within {self.seconds:g} s"
+        return Result(Outcome.FAILED, error="no_connection", detail=detail)
+
+    def _expire(self) -> None:
+        self._timer = None
+        now = monotonic()
+        for task, begun in list(self._begun.items()):
+            left = begun + self.seconds - now
+            if left > 0:
+                self._timer = task.get_loop().call_later(max(left, 0.001), self._expire)
+                return
+            del self._begun[task]
+            task.cancel()

@@ -1,0 +1,313 @@
+"""The connections of a driver: a pool with one for each call, or one that all calls share. Both replace lost ones."""
+
+from __future__ import annotations
+
+import asyncio
+from abc import ABC, abstractmethod
+from collections import deque
+from typing import Generic, TypeVar
+
+from ycsbpy.config.masking import safe_text
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.errors import ClusterError
+
+__all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
+
+C = TypeVar("C")
+
+_LEAST_POOL = 8
+"""The connections for calls outside of a phase, such as those of ``verify data``."""
+_OPENED_AT_ONCE = 16
+"""More would overflow the server's queue of new connections."""
+
+
+def one_line(error: BaseException) -> str:
+    """The message of a library's error, without secrets."""
+    return safe_text(" ".join(str(error).split())) or type(error).__name__
+
+
+class Connector(ABC, Generic[C]):
+    """Makes and ends the connections of one library to one database."""
+
+    place: str
+    """For messages, such as ``mysql at 127.0.0.1:3306``."""
+    seconds: float = 10.0
+    """The time limit of ``connect``."""
+    renewals = Renewals()
+    """A database replaces this with an object that knows its answers such as "read only"."""
+
+    @abstractmethod
+    async def connect(self) -> C:
+        """Connect and log in. If this fails or is cancelled, it leaves nothing open."""
+
+    @abstractmethod
+    def abort(self, connection: C) -> None:
+        """Close a connection at once, without waiting for the server. It may be closed already."""
+
+    def cancel_call(self, connection: C) -> None:
+        """Cancel in the server a call that is left without an answer (``cancellations.py``). ``abort`` follows."""
+
+    def retire(self, connection: C) -> None:
+        """Close a shared connection as soon as the calls on it have ended."""
+        self.abort(connection)
+
+    def is_open(self, connection: C) -> bool:
+        """False if the server has closed the connection. A call then takes a new one, and loses nothing."""
+        return True
+
+    def place_of(self, connection: C) -> str:
+        """The server of this connection, for messages. ``place`` may name several."""
+        return self.place
+
+    def lost_server(self, connection: C) -> str:
+        """The server to name if this connection is lost. Only a library that chooses servers itself needs this."""
+        return self.place_of(connection)
+
+    def why_not(self, error: Exception) -> str:
+        """What the user is told if ``connect`` has raised this."""
+        return one_line(error)
+
+    async def connected(self) -> C:
+        """``connect`` within its time limit. Raises ``ClusterError``."""
+        try:
+            async with asyncio.timeout(self.seconds):
+                return await self.connect()
+        except NeedsPythonError as error:  # only the connections of a scenario are the engine's
+            reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
+            raise ClusterError(f"cannot connect to {self.place}: {reason}") from error
+        except TimeoutError:
+            raise ClusterError(f"cannot connect to {self.place}: no answer within {self.seconds:g} s") from None
+        except ClusterError:
+            raise
+        except Exception as error:
+            raise ClusterError(f"cannot connect to {self.place}: {self.why_not(error)}") from error
+
+
+class Connections(ABC, Generic[C]):
+    """Lends connections. Each one that was taken must be passed to ``give_back``, ``give_up`` or ``discard``."""
+
+    def __init__(self, connector: Connector[C]) -> None:
+        self.connector = connector
+
+    @abstractmethod
+    def take_idle(self) -> C | None:
+        """A connection, if that needs no waiting."""
+
+    @abstractmethod
+    async def take(self) -> C:
+        """Wait for a connection, or try once to make one. Raises ``ClusterError``."""
+
+    @abstractmethod
+    def give_back(self, connection: C) -> None:
+        """The call has its answer."""
+
+    @abstractmethod
+    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+        """Close a connection that no call can use any more. Pass ``is_lost=False`` if we end the connection ourselves;
+        the report then does not count it."""
+
+    def give_up(self, connection: C, *, is_lost: bool = True) -> None:
+        """Like ``discard``, for a call that the server may still work on."""
+        self.connector.cancel_call(connection)
+        self.discard(connection, is_lost=is_lost)
+
+    def retire(self, connection: C) -> None:
+        """The call has its answer, but the connection leads to the wrong server. Other calls keep their answers."""
+        self.discard(connection, is_lost=False)
+
+    @abstractmethod
+    def close(self) -> None:
+        """Close all connections."""
+
+    async def open(self) -> None:
+        """Make the first connection. Raises ``ClusterError``."""
+        self.give_back(await self.take())
+
+
+class Pool(Connections[C]):
+    """One connection for each call, made when it is needed. With ``size`` calls in flight, further ones queue.
+
+    Idle connections are used in turn. So all get the same load at any rate, and so do the servers behind them."""
+
+    def __init__(self, connector: Connector[C], size: int = _LEAST_POOL) -> None:
+        super().__init__(connector)
+        self.size = size
+        self._idle: deque[C] = deque()
+        self._all: dict[int, C] = {}
+        self._rounds_before: dict[int, int] = {}
+        """What ``Renewals`` needs to know about each connection."""
+        self._not_replaced: list[str] = []
+        """The server of each lost connection, until a new one takes its place."""
+        self._connecting = 0
+        self._waiting: deque[asyncio.Future[C | None]] = deque()
+        """Each gets a connection, or ``None`` and a place in ``_connecting``. So no later call can overtake it."""
+
+    def __len__(self) -> int:
+        return len(self._all)
+
+    async def fill(self, count: int) -> None:
+        """Allow ``count`` connections, and make them now, so that no operation waits for a login. Raises
+        ``ClusterError``, and then leaves the server's connections to others."""
+        size, before = self.size, len(self)
+        self.size = max(size, count)
+        while (missing := count - len(self) - self._connecting) > 0:
+            some = min(missing, _OPENED_AT_ONCE)
+            errors = await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True)
+            if error := next(filter(None, errors), None):
+                reason = str(error)
+                if len(self):  # otherwise the number of clients is not the cause
+                    reason += f" ({count:,} clients need a connection each, and {len(self):,} got one)"
+                self.size = size
+                while self._idle and len(self) > before:
+                    self.discard(self._idle.pop(), is_lost=False)
+                raise ClusterError(reason) from error
+
+    async def _add(self) -> None:
+        self._connecting += 1
+        self.give_back(await self._connect())
+
+    def take_idle(self) -> C | None:
+        while self._idle:
+            connection = self._idle.popleft()
+            if self.connector.renewals.rounds and self._is_outdated(connection):
+                self.retire(connection)
+            elif self.connector.is_open(connection):
+                return connection
+            else:
+                self.discard(connection)
+        return None
+
+    def _is_outdated(self, connection: C) -> bool:
+        connector = self.connector
+        return connector.renewals.is_outdated(
+            connector.place_of(connection), self._rounds_before.get(id(connection), 0)
+        )
+
+    async def take(self) -> C:
+        if (connection := self.take_idle()) is not None:
+            return connection
+        if len(self._all) + self._connecting < self.size:
+            self._connecting += 1
+        elif (connection := await self._wait()) is not None:
+            return connection
+        return await self._connect()
+
+    async def _wait(self) -> C | None:
+        turn: asyncio.Future[C | None] = asyncio.get_running_loop().create_future()
+        self._waiting.append(turn)
+        try:
+            return await turn
+        except asyncio.CancelledError:
+            if not turn.cancelled():  # its turn came at the same moment
+                if (connection := turn.result()) is not None:
+                    self.give_back(connection)
+                else:
+                    self._connecting -= 1
+                    self._offer_place()
+            raise
+
+    async def _connect(self) -> C:
+        """Make a connection on a place in ``_connecting``."""
+        rounds_before = self.connector.renewals.rounds
+        try:
+            connection = await self.connector.connected()
+        except BaseException:
+            self._connecting -= 1
+            self._offer_place()
+            raise
+        self._connecting -= 1
+        self._all[id(connection)] = connection
+        self._rounds_before[id(connection)] = rounds_before
+        if self._not_replaced:
+            connection_log().made(self._not_replaced.pop())
+        return connection
+
+    def give_back(self, connection: C) -> None:
+        if self.connector.renewals.rounds and self._is_outdated(connection):
+            self.retire(connection)
+        elif not (self._waiting and self._hand_over(connection)):
+            self._idle.append(connection)
+
+    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+        self.connector.abort(connection)
+        if self._all.pop(id(connection), None) is not None:
+            del self._rounds_before[id(connection)]
+            if is_lost:
+                self._log_loss(connection)
+            self._offer_place()
+
+    def _log_loss(self, connection: C) -> None:
+        """Count the loss, and name a server that has no connection left. At a low rate, no call may try it again."""
+        log, lost_server = connection_log(), self.connector.lost_server(connection)
+        log.lost(lost_server)
+        self._not_replaced.append(lost_server)
+        server = self.connector.place_of(connection)
+        if self._all and all(self.connector.place_of(other) != server for other in self._all.values()):
+            log.left_out(server, "its last connection broke or timed out")
+
+    def _offer_place(self) -> None:
+        if self._hand_over(None):
+            self._connecting += 1
+
+    def _hand_over(self, connection: C | None) -> bool:
+        while self._waiting:
+            turn = self._waiting.popleft()
+            if not turn.done():
+                turn.set_result(connection)
+                return True
+        return False
+
+    def close(self) -> None:
+        self._idle.clear()
+        for connection in list(self._all.values()):
+            self.discard(connection, is_lost=False)
+
+
+class SharedConnection(Connections[C]):
+    """One connection for all calls at the same time. If one call discards it, the others lose it too."""
+
+    def __init__(self, connector: Connector[C]) -> None:
+        super().__init__(connector)
+        self._current: C | None = None
+        self._rounds_before = 0
+        self._connecting = asyncio.Lock()
+
+    def take_idle(self) -> C | None:
+        connection, connector = self._current, self.connector
+        if connection is None:
+            return None
+        if connector.renewals.rounds and connector.renewals.is_outdated(connector.place, self._rounds_before):
+            self.retire(connection)
+        elif not connector.is_open(connection):
+            self.discard(connection)
+        return self._current
+
+    async def take(self) -> C:
+        async with self._connecting:
+            connection = self.take_idle()
+            if connection is None:
+                self._rounds_before = self.connector.renewals.rounds
+                connection = self._current = await self.connector.connected()
+                connection_log().made(self.connector.place)
+            return connection
+
+    def give_back(self, connection: C) -> None:
+        pass
+
+    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+        if connection is self._current:
+            self._current = None
+            self.connector.abort(connection)
+            if is_lost:
+                connection_log().lost(self.connector.place)
+
+    def retire(self, connection: C) -> None:
+        if connection is self._current:
+            self._current = None
+            self.connector.retire(connection)
+
+    def close(self) -> None:
+        if self._current is not None:
+            self.discard(self._current, is_lost=False)

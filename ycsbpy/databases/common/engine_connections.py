@@ -1,0 +1,232 @@
+"""Makes the connections of the native engine before the time of a phase starts, and again when it loses one."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import time
+from contextlib import closing, suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Protocol
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.common.wire import Wire
+from ycsbpy.drivers.connection_log import connection_log, logging_to
+from ycsbpy.drivers.native_path import NativeEngine, NeedsPythonError
+from ycsbpy.errors import ClusterError
+from ycsbpy.processes.open_files import raise_file_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ycsbpy._native.engine import ServerEngine
+    from ycsbpy.databases.common.renewals import Renewals
+
+    Words = Sequence[bytes | str | int]
+
+__all__ = ["EngineConnections"]
+
+_OPENED_AT_ONCE = 16
+"""More would overflow the server's queue of new connections."""
+_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
+
+
+class _Server(Protocol):
+    """The part of ``ServerPath`` that is needed here."""
+
+    renewals: Renewals
+
+    @property
+    def needs_all(self) -> bool: ...
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]: ...
+    async def prepare(self) -> None: ...
+    async def logged_in(self, wire: Wire, pool: int, number: int) -> Words: ...
+    def server_of(self, wire: Wire) -> str: ...
+    def lost(self, pool: int) -> None: ...
+
+
+@dataclass(slots=True)
+class _Slot:
+    """The place of one connection. Its ticket in the engine is its index."""
+
+    ticket: int
+    pool: int
+    number: int
+    thread: int
+    is_open: bool = False
+    server: str = ""
+    """Where its last connection has led."""
+    rounds_before: int = 0
+    """What ``Renewals`` needs to know about that connection."""
+    is_outdated: bool = False
+    """Whether the engine was told to close that connection, so that it is not lost."""
+    cancel_call: Callable[[socket.socket | None], None] | None = None
+    """That of its last connection's ``Wire``."""
+    making: asyncio.Task[None] | None = field(default=None, repr=False)
+
+
+class EngineConnections(NativeEngine):
+    """A native engine for a server, together with the connections that Python makes for it. This object is created on
+    the driver's event loop, and does its work there."""
+
+    engine: ServerEngine
+
+    def __init__(self, engine: ServerEngine, server: _Server, clients: int, threads: int) -> None:
+        self.engine = engine
+        self.clients, self.threads = clients, threads
+        self._log = connection_log()
+        self._server = server
+        self._loop = asyncio.get_running_loop()
+        self._slots: list[_Slot] = []
+        self._pools: set[int] = set()
+        """Those whose lost connections are made again."""
+        self._at_once = asyncio.Semaphore(_OPENED_AT_ONCE)
+        self._opening: asyncio.Task[None] | None = None
+        self._is_cancelled = False
+
+    # -- on other threads
+
+    def connect(self, seconds: float) -> None:
+        try:
+            asyncio.run_coroutine_threadsafe(self._open(), self._loop).result()
+        except BaseException:
+            self.close()
+            raise
+        self.engine.connect(time.monotonic_ns() + round(seconds * NS_PER_SECOND))
+
+    def start(self) -> None:
+        pass
+
+    def cancel(self) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(self._cancel)
+
+    def close(self) -> None:
+        asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
+
+    def outdated_tickets(self, ticket: int, message: str) -> list[int]:
+        """Which connections a thread must replace, now that one of them has got an answer such as "read only"."""
+        misled, renewals = self._slots[ticket], self._server.renewals
+        if renewals.begin_round(misled.server):
+            self._loop.call_soon_threadsafe(self._log.renewed, misled.server, message)
+        tickets = []
+        for slot in self._slots:
+            if slot.thread == misled.thread and slot.is_open and renewals.is_outdated(slot.server, slot.rounds_before):
+                slot.is_outdated = True
+                tickets.append(slot.ticket)
+        return tickets
+
+    # -- on the event loop
+
+    def tell(self, news: Words) -> None:
+        """Pass news to the codec."""
+        self.engine.tell(news)
+
+    def resize(self, sizes: Mapping[int, int]) -> None:
+        """Connect the pools that are new, and no longer those that are gone."""
+        self._add_pools(sizes)
+        for slot in self._slots:
+            self._make_again(slot)
+
+    def _add_pools(self, sizes: Mapping[int, int]) -> None:
+        self._pools = set(sizes)
+        for pool in sorted(self._pools - {slot.pool for slot in self._slots}):
+            each, more = divmod(max(sizes[pool], self.threads), self.threads)
+            owners = [thread for thread in range(self.threads) for _ in range(each + (thread < more))]
+            for number, thread in enumerate(owners):
+                self._slots.append(_Slot(len(self._slots), pool, number, thread))
+
+    async def _open(self) -> None:
+        if self._is_cancelled:
+            return
+        with logging_to(self._log):  # also for the tasks and callbacks that follow from this one
+            self._opening = asyncio.create_task(self._fill())
+        await asyncio.wait([self._opening])
+        if not self._opening.cancelled():
+            self._opening.result()
+
+    async def _fill(self) -> None:
+        raise_file_limit()
+        await self._server.prepare()
+        self._add_pools(self._server.pool_sizes(self.clients, self.threads))
+        failure: BaseException | None = None
+        slots = list(self._slots)
+        for first in range(0, len(slots), _OPENED_AT_ONCE):
+            some = slots[first : first + _OPENED_AT_ONCE]
+            for error in filter(None, await asyncio.gather(*map(self._make, some), return_exceptions=True)):
+                failure = failure or error
+                if not isinstance(error, ClusterError):
+                    raise error
+            if failure and self._server.needs_all:
+                got = sum(slot.is_open for slot in slots)
+                raise ClusterError(f"{failure} ({len(slots):,} clients need a connection each, and {got:,} got one)")
+        served = {(slot.pool, slot.thread) for slot in slots if slot.is_open}
+        if failure and any((slot.pool, slot.thread) not in served for slot in slots):
+            raise failure
+        self._loop.add_reader(self.engine.lost_fd(), self._take_lost)
+        for slot in self._slots:
+            self._make_again(slot)
+
+    async def _make(self, slot: _Slot) -> None:
+        with closing(Wire()) as wire, logging_to(self._log):
+            rounds_before = self._server.renewals.rounds
+            login = await self._server.logged_in(wire, slot.pool, slot.number)
+            slot.server, slot.rounds_before, slot.is_outdated = self._server.server_of(wire), rounds_before, False
+            slot.cancel_call = wire.cancel_call
+            self.engine.add(slot.thread, slot.pool, slot.ticket, wire.native, login)
+        slot.is_open = True
+
+    def _take_lost(self) -> None:
+        tickets = self.engine.take_lost()
+        self._cancel_unanswered()
+        for ticket in tickets:
+            slot = self._slots[ticket]
+            slot.is_open = False
+            if not slot.is_outdated:
+                self._log.lost(slot.server)
+            self._server.lost(slot.pool)
+            self._make_again(slot)
+
+    def _cancel_unanswered(self) -> None:
+        for ticket, fd in self.engine.take_unanswered():
+            cancel_call = self._slots[ticket].cancel_call
+            assert cancel_call is not None
+            cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
+
+    def _make_again(self, slot: _Slot) -> None:
+        if not (self._is_cancelled or slot.is_open or slot.making) and slot.pool in self._pools:
+            slot.making = self._loop.create_task(self._keep_trying(slot))
+
+    async def _keep_trying(self, slot: _Slot) -> None:
+        """Connect a slot, until that works or its pool is gone. A try keeps its place during the pause, so that
+        thousands of clients do not all try twice a second."""
+        pause, server_before = _FIRST_PAUSE_S, slot.server
+        while not slot.is_open and slot.pool in self._pools:
+            async with self._at_once:
+                try:
+                    await self._make(slot)
+                except (ClusterError, NeedsPythonError) as error:
+                    self.engine.set_problem(slot.pool, str(error))
+                    self._server.lost(slot.pool)
+                    await asyncio.sleep(pause)
+                    pause = min(2 * pause, _LONGEST_PAUSE_S)
+                else:
+                    self.engine.set_problem(slot.pool, "")
+                    self._log.made(server_before)
+        slot.making = None
+
+    def _tasks(self) -> list[asyncio.Task[None]]:
+        return [task for task in (self._opening, *(slot.making for slot in self._slots)) if task is not None]
+
+    def _cancel(self) -> None:
+        self._is_cancelled = True
+        self._loop.remove_reader(self.engine.lost_fd())
+        for task in self._tasks():
+            task.cancel()
+
+    async def _close(self) -> None:
+        self._cancel()
+        self._cancel_unanswered()
+        if tasks := self._tasks():
+            await asyncio.wait(tasks)
+        self.engine.disconnect()

@@ -1,0 +1,154 @@
+"""The way of a database server into the native engine: what each database supplies for its codec in ``ext/``."""
+
+from __future__ import annotations
+
+import asyncio
+from abc import abstractmethod
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.masking import safe_text
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.drivers.native_path import NativePath
+from ycsbpy.errors import ClusterError, YcsbpyError
+from ycsbpy.ops import Outcome, Phase, Result
+from ycsbpy.processes.cpus import usable_cpus
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy._native.engine import OperationQueue
+    from ycsbpy._native.workload import OperationSource
+    from ycsbpy.databases.common.engine_connections import EngineConnections
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.drivers.native_path import NativeEngine, NativeWork
+
+    Words = Sequence[bytes | str | int]
+
+__all__ = ["ServerPath"]
+
+_CLIENTS_PER_THREAD = 16
+"""With fewer, a thread sleeps and wakes for most operations, and each needs more CPU."""
+_KEEP, _CLOSE, _RENEW = range(3)
+"""``After`` in ``ext/servers/worker/context.hpp``."""
+
+
+class ServerPath(NativePath):
+    """Prepares the native engine for one server: it logs in, and answers the codec's questions. One phase has one
+    object. The engine calls ``meaning`` and ``answer`` on its own threads, and waits for them."""
+
+    codec: ClassVar[str]
+    longest_message = 1 << 30
+    """A connection is closed if one message of a reply has more bytes."""
+    needs_all: ClassVar[bool] = True
+    """Whether the phase begins only with all connections. If not, each thread needs one in each pool."""
+    wrong_server: ClassVar[frozenset[str]] = frozenset()
+    """The names of further errors after which connections are made again."""
+
+    place: str
+    """For messages, such as ``mysql at 127.0.0.1:3306``."""
+    seconds: float
+    """The time limit of a call."""
+    connect_seconds = 10.0
+    renewals = Renewals()
+    """The object of the driver's connections."""
+
+    # -- set before the engine asks anything
+    table: str
+    is_load: bool
+    batch: int
+    connections: EngineConnections
+
+    def obstacle(self, work: NativeWork) -> str:
+        return "strict checks need TiKV" if work.is_strict else ""
+
+    def threads(self, clients: int) -> int:
+        """How many threads the engine has, unless the user says so."""
+        return max(1, min(usable_cpus(), clients // _CLIENTS_PER_THREAD))
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        """The connections of each pool. Threads get blocks of consecutive numbers, and each gets at least one."""
+        return {0: clients}
+
+    async def prepare(self) -> None:
+        """Called before the first connection of a phase is made."""
+
+    @abstractmethod
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        """Connect the wire to the server of this connection, and log in. Return what the codec needs for its session.
+        This is called again whenever the engine has lost the connection. Raises ``NeedsPythonError`` for a rare login,
+        and any other exception for a failure."""
+
+    @abstractmethod
+    def meaning(self, code: str, message: str) -> Result | None:
+        """Like the ``refusal`` of ``Calls``. It must depend only on the code. The outcome ``NOT_FOUND`` means that the
+        table does not exist."""
+
+    @abstractmethod
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        """Answer a question of the codec."""
+
+    def server_of(self, wire: Wire) -> str:
+        """The one server that a wire leads to, in the form of ``place``, which may name several."""
+        database, _, addresses = self.place.partition(" at ")
+        return f"{database} at {wire.address or addresses}"
+
+    def lost(self, pool: int) -> None:
+        """The engine has lost a connection, or it could not be made."""
+
+    def phase_engine(
+        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+    ) -> NativeEngine:
+        from ycsbpy._native.engine import ServerEngine
+        from ycsbpy.databases.common.engine_connections import EngineConnections
+
+        self.table, self.is_load, self.batch = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
+        del plan["strict"], plan["repeats_writes"]
+        threads = min(threads or self.threads(plan["clients"]), plan["clients"])
+        engine = ServerEngine(
+            source,
+            self.codec,
+            self._answer,
+            threads=threads,
+            timeout_ns=round(self.seconds * NS_PER_SECOND),
+            longest_message=self.longest_message,
+            **plan,
+        )
+        self.connections = EngineConnections(engine, self, plan["clients"], threads)
+        return self.connections
+
+    async def logged_in(self, wire: Wire, pool: int, number: int) -> Words:
+        """``log_in`` within its time limit. Raises ``ClusterError`` and ``NeedsPythonError``."""
+        try:
+            async with asyncio.timeout(self.connect_seconds):
+                return await self.log_in(wire, pool, number)
+        except YcsbpyError:
+            raise
+        except TimeoutError:
+            reason = f"no answer within {self.connect_seconds:g} s"
+        except ConnectionRefusedError:
+            reason = "nothing listens there"
+        except Exception as error:  # noqa: BLE001  the server's messages are not trusted
+            reason = one_line(error)
+        raise ClusterError(f"cannot connect to {self.server_of(wire)}: {reason}")
+
+    def _outdated_tickets(self, ticket: bytes, message: bytes) -> Words:
+        return self.connections.outdated_tickets(int(ticket), message.decode(errors="replace"))
+
+    def _answer(self, question: Sequence[bytes]) -> Words:
+        topic, *words = question
+        if topic == b"outdated":
+            return self._outdated_tickets(*words)
+        if topic != b"error":
+            return self.answer(topic.decode(), words)
+        code, message = (word.decode(errors="replace") for word in words)
+        result, after = self.meaning(code, message), _KEEP
+        if result is None:
+            result, after = (
+                Result(Outcome.UNKNOWN, error="connection_lost", detail=safe_text(message)),
+                _CLOSE,
+            )
+        elif self.renewals.is_sign(result) or result.error in self.wrong_server:
+            after = _RENEW
+        return result.error, result.detail, result.outcome, after

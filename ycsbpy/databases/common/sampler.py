@@ -1,0 +1,233 @@
+"""Asks a server several times a second what our own sessions are doing, and adds the answers up.
+
+The pauses are random, so that the samples do not fall into step with a target rate. Each sample stands for the time
+since the one before it. The texts that a server shows stay in memory: the result has only those of the scenario.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import re
+import time
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from os.path import commonprefix
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.measure.waits import Activity, Wait, Waits
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["Look", "Sampler", "Seen", "name_of_sessions", "without_values"]
+
+_ANSWER_S = 3.0
+_LAST_ANSWER_S = 0.2
+_PAUSE_AFTER_FAILURE_S = 2.0
+_FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
+"""So that a short phase has enough samples too."""
+_CHEAP_SESSIONS = 64
+"""A sample of more sessions costs the server more, so the pauses grow with their number."""
+_MOST_TEXTS = 2000
+_MOST_PERIODS = 240
+_VALUES = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
+_SIMILAR = 0.6
+"""A driver may rewrite the end of a statement. It is recognised if this share of its text is the same."""
+
+
+def name_of_sessions(config: Config) -> str:
+    """The name under which a server lists our connections. All workers and shards of a run arrive at the same one."""
+    return f"ycsbpy {config.text('table')}".encode("ascii", "replace").decode()[:63]
+
+
+class Seen(NamedTuple):
+    """So many sessions are in one activity, with one statement."""
+
+    activity: Activity
+    text: str
+    sessions: int
+
+
+class Look(NamedTuple):
+    """One sample. ``holder`` is the activity of the session for whose lock others wait, if that is known. If that
+    session is not ours, ``foreign_session`` says how to find it."""
+
+    seen: Sequence[Seen]
+    holder: Activity | None = None
+    foreign_session: str = ""
+
+
+@dataclass
+class _Period:
+    """Successive samples, with the sums of their times and of the sessions in each activity."""
+
+    samples: int = 0
+    wall_s: float = 0.0
+    sessions: Counter[str] = field(default_factory=Counter)
+
+    def __add__(self, other: _Period) -> _Period:
+        return _Period(self.samples + other.samples, self.wall_s + other.wall_s, self.sessions + other.sessions)
+
+
+class Sampler:
+    """Calls ``look`` about every ``pause_s`` seconds. Whatever that raises only costs a sample. ``close`` is called
+    at the end."""
+
+    def __init__(
+        self,
+        look: Callable[[], Awaitable[Look]],
+        pause_s: float,
+        *,
+        has_pooler: bool = False,
+        close: Callable[[], None] = lambda: None,
+    ) -> None:
+        self._look, self._pause_s, self._has_pooler, self._close = look, pause_s, has_pooler, close
+        self._task: asyncio.Task[None] | None = None
+        self._is_asking = self._must_stop = False
+        self._samples = self._failures = self._most_sessions = 0
+        self._why_failed = self._foreign_session = ""
+        self._hits: Counter[tuple[str, str]] = Counter()
+        self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
+        self._holders: Counter[str] = Counter()
+        self._periods = [_Period()]
+        self._samples_of_period = max(2, round(1 / pause_s))
+
+    def start(self) -> None:
+        with logging_to(ConnectionLog()):  # what becomes of its connection says nothing about the clients
+            self._task = asyncio.create_task(self._sample())
+        self._task.add_done_callback(lambda _: self._close())
+
+    async def stop(self) -> None:
+        """A sample that is under way gets a moment to end, because cancelling it costs its connection."""
+        task, self._task, self._must_stop = self._task, None, True
+        if task is None:
+            return
+        try:
+            if self._is_asking:
+                await asyncio.wait([task], timeout=_LAST_ANSWER_S)
+        finally:
+            task.cancel()
+        await asyncio.wait([task])
+
+    @property
+    def gap(self) -> str:
+        """Why there are no samples; empty if there are some, or if the phase was too short for one."""
+        return f"what the clients waited for ({self._why_failed})" if self._failures and not self._samples else ""
+
+    async def _sample(self) -> None:
+        last_s, pause_s = time.monotonic(), min(self._pause_s, _FIRST_PAUSES_S)
+        while not self._must_stop:
+            await asyncio.sleep(pause_s * random.uniform(0.5, 1.5))  # noqa: S311  no secret
+            look = await self._look_in_time()
+            now_s = time.monotonic()
+            if look is None:
+                pause_s = _PAUSE_AFTER_FAILURE_S
+            else:
+                self.add(look, now_s - last_s, time.time())
+                pause_s = self._pause_s if self._samples >= _FIRST_SAMPLES else min(self._pause_s, _FIRST_PAUSES_S)
+                pause_s *= max(1.0, self._most_sessions / _CHEAP_SESSIONS)
+            last_s = now_s
+
+    async def _look_in_time(self) -> Look | None:
+        self._is_asking = True
+        try:
+            async with asyncio.timeout(_ANSWER_S):
+                return await self._look()
+        except TimeoutError:
+            self._why_failed = f"no answer within {_ANSWER_S:g} s"
+        except Exception as error:  # noqa: BLE001  whatever a server has sent, the run must go on
+            self._why_failed = printable(one_line(error), 200)
+        finally:
+            self._is_asking = False
+        self._failures += 1
+        return None
+
+    def add(self, look: Look, seconds: float, wall_s: float) -> None:
+        """Count a sample that stands for so many seconds."""
+        self._samples += 1
+        self._most_sessions = max(self._most_sessions, sum(seen.sessions for seen in look.seen))
+        if look.holder is not None:
+            self._holders[look.holder.value] += 1
+            self._foreign_session = look.foreign_session or self._foreign_session
+        period = self._current_period()
+        period.samples += 1
+        period.wall_s += wall_s
+        for activity, text, sessions in look.seen:
+            if activity is Activity.IDLE:
+                continue
+            key = activity.value, text
+            if key not in self._hits and len(self._hits) >= _MOST_TEXTS:
+                key = activity.value, ""
+            self._hits[key] += sessions
+            self._seconds[key] += sessions * seconds
+            period.sessions[activity.value] += sessions
+
+    def _current_period(self) -> _Period:
+        """When there are too many periods, each two become one."""
+        periods = self._periods
+        if periods[-1].samples >= self._samples_of_period:
+            if len(periods) == _MOST_PERIODS:
+                periods[:] = [first + second for first, second in zip(periods[::2], periods[1::2], strict=True)]
+                self._samples_of_period *= 2
+            periods.append(_Period())
+        return periods[-1]
+
+    def result(self, summary: Summary) -> Waits:
+        statements: Counter[str] = Counter()
+        for counts in summary.calls.values():
+            statements.update({text: each.sum_ns for text, each in counts.statements.items()})
+        dearest_first = {text: without_values(text) for text, _ in statements.most_common()}
+        waits: dict[tuple[str, str], Wait] = {}
+        for (activity, text), hits in self._hits.items():
+            statement = _statement_of(text, dearest_first)
+            before = waits.get((activity, statement), Wait(activity, statement, 0, 0.0))
+            seconds = round(before.seconds + self._seconds[activity, text], 3)
+            waits[activity, statement] = Wait(activity, statement, before.hits + hits, seconds)
+        times_s, over_time = self._over_time(summary)
+        return Waits(
+            samples=self._samples,
+            sessions=self._most_sessions,
+            has_pooler=self._has_pooler,
+            waits=tuple(waits.values()),
+            holders=dict(self._holders),
+            times_s=times_s,
+            over_time=over_time,
+            foreign_session=self._foreign_session,
+        )
+
+    def _over_time(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
+        origin_s = summary.started_wall_ns / NS_PER_SECOND
+        timed = [(each.wall_s / each.samples - origin_s, each) for each in self._periods if each.samples]
+        periods = {round(at_s, 1): each for at_s, each in timed if 0 <= at_s <= summary.seconds}
+        activities = sorted({activity for each in periods.values() for activity in each.sessions})
+        return tuple(periods), {
+            activity: tuple(round(each.sessions[activity] / each.samples, 1) for each in periods.values())
+            for activity in activities
+        }
+
+
+def without_values(text: str) -> str:
+    """A statement with ``?`` for its numbers, texts and marks. Some servers show the values, and others the marks."""
+    return _VALUES.sub("?", text)
+
+
+def _statement_of(shown: str, statements: Mapping[str, str]) -> str:
+    """The statement for a text that the server has shown; empty if it is none of these. Both may have been cut.
+    ``statements`` has the form of each without its values."""
+    text = " ".join(shown.split())
+    if text in statements:
+        return text
+    text, best, longest = without_values(text), "", 0
+    for statement, form in statements.items() if text else ():
+        common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
+        if common > longest and common >= min(len(text), _SIMILAR * len(form)):
+            best, longest = statement, common
+    return best

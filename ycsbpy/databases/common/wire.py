@@ -1,0 +1,122 @@
+"""A connection of the native engine during its login. Python writes and reads the messages; TLS is the engine's."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy._native import engine
+from ycsbpy.databases.common.settings import address_text
+from ycsbpy.drivers.native_path import NeedsPythonError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ycsbpy.databases.common.tls import TlsContext
+
+__all__ = ["Wire"]
+
+_LONGEST_MESSAGE = 1 << 20
+
+
+class Wire:
+    """The bytes of one connection, while Python logs in for the native engine. Its methods raise ``OSError``, and have
+    no time limit of their own."""
+
+    native: engine.Wire
+
+    def __init__(self) -> None:
+        self.address = ""
+        """Where it is connected, or has last tried to connect."""
+        self.cancel_call: Callable[[socket.socket | None], None] = _close
+        """Cancels in the server a call that is left without an answer. It gets a duplicate of the connection's socket,
+        and closes that. The login sets it, if the database can cancel."""
+        self._fd = -1
+
+    @property
+    def fd(self) -> int:
+        return self._fd
+
+    async def connect(self, address: tuple[str, int] | str) -> None:
+        """Connect to a host and port, or to the path of a Unix socket."""
+        loop = asyncio.get_running_loop()
+        self.address = address if isinstance(address, str) else address_text(*address)
+        if isinstance(address, str):
+            await self._connect(socket.AF_UNIX, address)
+            return
+        *others, last = await loop.getaddrinfo(*address, type=socket.SOCK_STREAM)
+        for family, _, _, _, place in others:
+            try:
+                await self._connect(family, place)
+            except OSError:
+                continue
+            return
+        family, _, _, _, place = last
+        await self._connect(family, place)
+
+    async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
+        if not engine.HAS_TLS:
+            raise NeedsPythonError(
+                "the engine was built without OpenSSL, so it has no TLS",
+                "install OpenSSL's headers, and then ycsbpy again",
+            )
+        with _as_os_error():
+            self.native.start_tls(context.for_engine(http2=http2), host)
+            while not self.native.handshake():
+                await self._wait_until_ready(to_write=self.native.has_unsent())
+
+    async def send(self, data: bytes) -> None:
+        with _as_os_error():
+            while (data := data[self.native.write(data) :]) or self.native.has_unsent():
+                await self._wait_until_ready(to_write=True)
+
+    async def receive(self, count: int) -> bytes:
+        """Exactly ``count`` bytes. No more are read, so nothing that arrives before TLS can pass for a part of it."""
+        if not 0 <= count <= _LONGEST_MESSAGE:
+            raise ConnectionError("it speaks another protocol")
+        data = b""
+        with _as_os_error():
+            while len(data) < count:
+                if not (more := self.native.read(count - len(data))):
+                    await self._wait_until_ready(to_write=False)
+                data += more
+        return data
+
+    def close(self) -> None:
+        if self._fd >= 0:
+            self.native.close()
+            self._fd = -1
+
+    async def _connect(self, family: int, place: Any) -> None:
+        self.close()
+        with socket.socket(family, socket.SOCK_STREAM) as own:
+            own.setblocking(False)
+            if family != socket.AF_UNIX:
+                own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await asyncio.get_running_loop().sock_connect(own, place)
+            self._fd = own.detach()
+        self.native = engine.Wire(self._fd)
+
+    async def _wait_until_ready(self, *, to_write: bool) -> None:
+        loop, is_ready = asyncio.get_running_loop(), asyncio.Event()
+        add, remove = (loop.add_writer, loop.remove_writer) if to_write else (loop.add_reader, loop.remove_reader)
+        add(self._fd, is_ready.set)
+        try:
+            await is_ready.wait()
+        finally:
+            remove(self._fd)
+
+
+def _close(kept: socket.socket | None) -> None:
+    if kept is not None:
+        kept.close()
+
+
+@contextmanager
+def _as_os_error() -> Iterator[None]:
+    try:
+        yield
+    except RuntimeError as error:
+        raise ConnectionError(str(error)) from None

@@ -1,0 +1,105 @@
+"""Tables in etcd are the keys that begin with ``TABLE:``. A note has the key ``ycsbpy.tables:TABLE:NAME``."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ycsbpy.databases.common.records import from_json
+from ycsbpy.databases.etcd.checks import ask_if_allowed, check_not_pd, check_writable, notes_prefix
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.rowcodec import table_prefix
+from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+
+    from google.protobuf.message import Message
+
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.ops import Row
+
+__all__ = ["MOST_BYTES", "MOST_REQUESTS", "EtcdCatalog", "in_parts"]
+
+Request = TypeVar("Request", bound="Message")
+
+MOST_REQUESTS = 127
+"""In one transaction. By default etcd allows 128, and a nested transaction counts its own request too."""
+MOST_BYTES = 1_400_000
+"""Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
+_PAGE = 5000
+_SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
+
+
+class EtcdCatalog(Catalog):
+    def __init__(self, ask: Callable[[object], Awaitable[Any]], *, force: bool) -> None:
+        self._ask = ask
+        self._force = force
+
+    async def notes(self, table: str) -> dict[str, str]:
+        prefix = notes_prefix(table)
+        answer = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
+        if answer is None:  # the checks of a job say so
+            return {}
+        return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in answer.kvs}
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        await self._ask(PutRequest(key=notes_prefix(table) + name.encode(), value=text.encode()))
+
+    async def delete_note(self, table: str, name: str) -> None:
+        await self._ask(DeleteRangeRequest(key=notes_prefix(table) + name.encode()))
+
+    async def is_empty(self, table: str) -> bool:
+        prefix = table_prefix(table)
+        return not (await self._ask(RangeRequest(key=prefix, range_end=_end(prefix), limit=1, keys_only=True))).kvs
+
+    async def create(self, table: str) -> None:
+        await check_not_pd(self._ask, force=self._force)
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        prefix, has_deleted = table_prefix(table), False
+        start, end = prefix + selection.start, _end(prefix + selection.start)
+        await check_writable(self._ask, table, start)
+        while page := (await self._ask(RangeRequest(key=start, range_end=end, limit=_PAGE, keys_only=True))).kvs:
+            chosen = await selection.choose([pair.key[len(prefix) :] for pair in page], partial(self._rows, prefix))
+            start = page[-1].key + b"\0"
+            if len(chosen) == len(page):
+                await self._ask(DeleteRangeRequest(key=page[0].key, range_end=start))
+            else:
+                await self._ask_all([RequestOp(delete_range=DeleteRangeRequest(key=prefix + key)) for key in chosen])
+            has_deleted = has_deleted or bool(chosen)
+        return [_SPACE] if has_deleted else []
+
+    async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+        answers = await self._ask_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
+        pairs = (pair for answer in answers for pair in answer.range.kvs)
+        return {pair.key[len(prefix) :]: from_json(pair.value) for pair in pairs}
+
+    async def _ask_all(self, requests: Sequence[RequestOp]) -> list[Any]:
+        answers: list[Any] = []
+        for at in range(0, len(requests), MOST_REQUESTS):
+            answers += (await self._ask(TxnRequest(success=requests[at : at + MOST_REQUESTS]))).responses
+        return answers
+
+
+def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
+    """Divide a batch that one transaction cannot hold."""
+    part: list[Request] = []
+    size = 0
+    for request in requests:
+        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > MOST_BYTES):
+            yield part
+            part, size = [], 0
+        part.append(request)
+        size += request.ByteSize()
+    if part:
+        yield part
+
+
+def _end(prefix: bytes) -> bytes:
+    """The key behind all that begin with a prefix, which ends with a colon."""
+    return prefix[:-1] + b";"
+
+
+def _text(data: bytes) -> str:
+    return data.decode(errors="replace")

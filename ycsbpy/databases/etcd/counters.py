@@ -1,0 +1,123 @@
+"""The counters of etcd, from ``/metrics`` at the addresses for clients."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import re
+import time
+from contextlib import closing
+from dataclasses import replace
+from http import HTTPStatus
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.watcher import Reading, Sample, Table, chosen, size_text, translated
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.server_facts import Setup
+from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.databases.etcd.members import EtcdConnector
+
+__all__ = ["read_etcd"]
+
+_COUNTERS: Table = {
+    "process_start_time_seconds": ("uptime_s", -1),
+    "etcd_disk_wal_fsync_duration_seconds_count": ("syncs", 1),
+    "etcd_disk_wal_fsync_duration_seconds_sum": ("sync_s", 1),
+    "Range": ("requests", 1),
+    "Put": ("requests", 1),
+    "DeleteRange": ("requests", 1),
+    "Txn": ("requests", 1),
+}
+_PLAIN = re.compile(r"^(\w+) (\S+)$", re.MULTILINE)
+_CALLS = re.compile(
+    r'^grpc_server_started_total\{grpc_method="(\w+)",grpc_service="etcdserverpb.KV".* (\S+)$', re.MULTILINE
+)
+_IDENTITY = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
+_ANSWER_S = 2.0
+_MOST_BYTES = 16 << 20
+_VERSION = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
+_LOG_BYTES = "etcd_disk_wal_write_bytes_total"
+_FIRST_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
+"""Also with ``--unsafe-no-fsync``, a member syncs so often when it creates its log, and once for each new segment."""
+_FEW_WRITES = 4
+_ANSWERS_DURING_SYNC = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
+"""Before 3.4.21 and 3.5.5, the only member of a cluster answers a write while it syncs it (etcd's issue 14370)."""
+
+
+async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Awaitable[Any]]) -> Reading:
+    answers = await asyncio.gather(*(asyncio.to_thread(_metrics, member) for member in members))
+    samples, found, gap, silent = {}, [], "", ""
+    for member, metrics in zip(members, answers, strict=True):
+        if isinstance(metrics, str):
+            gap, silent = f"the counters of {member.address} (/metrics: {metrics})", member.address
+            continue
+        counters = translated(_COUNTERS, metrics)
+        if "uptime_s" in counters:
+            counters["uptime_s"] += time.time()
+        samples[member.address] = Sample(counters, metrics["server_id"])
+        found.append(metrics)
+    try:
+        listed = (await ask(MemberListRequest())).members
+    except ClusterError:
+        listed, gap = (), gap or "the number of etcd's members (it does not list them)"
+    voters = {f"{member.id:x}" for member in listed if not member.is_learner}
+    by_identity = {metrics["server_id"]: metrics for metrics in found}
+    if not voters <= by_identity.keys():
+        gap = gap or "the syncs of the members that etcd.endpoints does not name"
+    setup = _write_setup([by_identity.get(voter, {}) for voter in voters])
+    quota = size_text(found[0].get("etcd_server_quota_backend_bytes")) if found else None
+    setup = replace(setup, settings=chosen(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
+    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 2}, silent=silent)
+
+
+def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
+    """Say when etcd acknowledges a write. ``voters`` has the metrics of each member that votes; they are empty if they
+    were not read."""
+    if not voters:
+        return Setup()
+    setup = Setup(syncs=None, copies=len(voters) // 2 + 1, replicas=len(voters))
+    syncs = set(map(_syncs, voters))
+    if syncs == {False}:
+        return replace(setup, syncs=False, write_settings={"unsafe-no-fsync": "true"})
+    version = voters[0].get("server_version", "")
+    if len(voters) == 1 and _ANSWERS_DURING_SYNC.match(version):
+        return replace(setup, write_settings={"version": version})
+    return replace(setup, syncs=True) if syncs == {True} else setup
+
+
+def _syncs(metrics: Mapping[str, str]) -> bool | None:
+    """Whether a member syncs its writes. etcd does not tell its flags, but its counters show it."""
+    count = translated(_COUNTERS, metrics).get("syncs")
+    if count is None or _LOG_BYTES not in metrics:
+        return None
+    log_bytes = float(metrics[_LOG_BYTES])
+    new_segments = math.ceil(log_bytes / _SEGMENT_BYTES)  # a log that was nearly full at the start soon needs one
+    if count > _FIRST_SYNCS + new_segments:
+        return True
+    return False if float(metrics.get("Put", 0)) > _FEW_WRITES else None
+
+
+def _metrics(member: EtcdConnector) -> dict[str, str] | str:
+    """The metrics, or why there are none. No proxy is used, and no redirection is followed."""
+    connection = HTTPConnection(member.host, member.port, timeout=_ANSWER_S)
+    if member.tls is not None:
+        connection = HTTPSConnection(member.host, member.port, timeout=_ANSWER_S, context=member.tls)
+    try:
+        with closing(connection):
+            connection.request("GET", "/metrics")
+            with connection.getresponse() as answer:
+                if answer.status != HTTPStatus.OK:
+                    return f"status {answer.status}"
+                text = answer.read(_MOST_BYTES).decode(errors="replace")
+    except HTTPException:
+        return "no valid HTTP"
+    except OSError as error:
+        return error.strerror or one_line(error)
+    metrics = dict(_PLAIN.findall(text) + _CALLS.findall(text) + _IDENTITY.findall(text) + _VERSION.findall(text))
+    return metrics if "server_id" in metrics else "not those of a member"

@@ -1,0 +1,221 @@
+"""The driver ``etcd``. A record has the key ``TABLE:KEY``, and is a JSON object. A batch is one transaction.
+
+An update reads its record and writes it back, which is one Raft proposal. If two updates meet, the later write wins. A
+record that is deleted in between stays deleted.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Self
+
+import grpc
+
+from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.records import DONE, MISSING, NO_RECORD, Fields, changed_json, from_json, to_json
+from ycsbpy.databases.etcd.catalog import EtcdCatalog, in_parts
+from ycsbpy.databases.etcd.checks import check_intent
+from ycsbpy.databases.etcd.key_calls import EtcdAccess
+from ycsbpy.databases.etcd.left_out import MemberWatcher
+from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
+from ycsbpy.databases.etcd.native import EtcdPath
+from ycsbpy.databases.etcd.properties import PROPERTIES, connectors
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
+from ycsbpy.ops import Outcome, Result
+from ycsbpy.proto.etcdpb_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.ops import Operation, Row
+
+    Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
+
+__all__ = ["EtcdDriver"]
+
+_NAMES = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
+
+
+class EtcdDriver(Driver):
+    name = "etcd"
+    _ycsbpy_capabilities = Capabilities(
+        has_server=True,
+        batches=True,
+        locks_keys=False,
+        data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
+        address=lambda driver: ",".join(member.address for member in driver.members.connectors),
+        check_job=lambda driver, intent: driver.note_intent(intent),
+        check_server=lambda driver, intent: check_intent(driver.ask, intent),
+        watcher=lambda driver: MemberWatcher(driver.members, driver.ask),
+        native=lambda driver: EtcdPath(driver.members, driver.config),
+    )
+    properties = PROPERTIES
+
+    def __init__(self, config: Config) -> None:
+        table_prefix(config.text("table"))
+        self.config = config
+        self.members = Members(connectors(config))
+        self._calls = Calls(config.number("etcd.timeout"), refusal)
+        self._fields = Fields(config)
+        self._allows_stale_reads = config.boolean("etcd.serializable_reads")
+        self._catalog = EtcdCatalog(self.ask, force=config.boolean("force"))
+        self._facts: dict[str, str] = {}
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(config)
+
+    def note_intent(self, intent: Intent) -> None:
+        if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
+            self._facts["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
+
+    async def open(self) -> None:
+        await self.members.open()
+        reached = self.members.reached()
+        self._facts |= {
+            "client": f"grpcio {grpc.__version__}",
+            "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
+            "address": ",".join(member.address for member in reached),
+            "connections": "one to each member, shared by the clients of a thread",
+        }
+
+    async def close(self) -> None:
+        self._calls.close()
+        self.members.close()
+        await self.members.wait_closed()
+
+    def describe(self) -> Mapping[str, str]:
+        return self._facts
+
+    def catalog(self) -> EtcdCatalog:
+        return self._catalog
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdAccess:
+        return EtcdAccess(self._calls, self.members, self.config, table, atomic=atomic)
+
+    @property
+    def _serializable(self) -> bool:
+        return self._allows_stale_reads and not reads_the_leader()
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        request = RangeRequest(key=record_key(table, key), serializable=self._serializable)
+        return self._read(await self._calls.run(self.members, READS, Channel.call, request), fields)
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        if count <= 0:  # etcd would take it for no limit
+            return Result(Outcome.OK, rows=[])
+        first, end = table_range(table, start_key)
+        request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._serializable)
+        answer = await self._calls.run(self.members, READS, Channel.call, request)
+        if isinstance(answer, Result):
+            return answer
+        rows = []
+        for pair in answer.kvs:
+            if (found := from_json(pair.value)) is None:
+                return NO_RECORD
+            rows.append(self._fields.row(found, fields))
+        return Result(Outcome.OK, rows=rows, keys=[pair.key[len(end) :] for pair in answer.kvs])
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        request = PutRequest(key=record_key(table, key), value=to_json(values))
+        answer = await self._calls.run(self.members, WRITES, Channel.call, request)
+        return answer if isinstance(answer, Result) else DONE
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        key = record_key(table, key)
+        value = _changed_record(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
+        if isinstance(value, Result):
+            return value
+        request = PutRequest(key=key, value=value, ignore_lease=True)
+        answer = await self._calls.run(self.members, WRITES, Channel.call, request)
+        if not isinstance(answer, Result):
+            return DONE
+        return MISSING if answer.detail == NO_SUCH_KEY else answer
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        (answer,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
+        return _result_of_delete(answer)
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        requests = [RangeRequest(key=record_key(table, row.key), serializable=self._serializable) for row in rows]
+        answers = await self._send(READS, requests)
+        return [self._read(answer, row.fields) for row, answer in zip(rows, answers, strict=True)]
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
+        requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
+        answers = dict(zip(last, await self._send(WRITES, requests), strict=True))
+        return [answer if isinstance(answer := answers[row.key], Result) else DONE for row in rows]
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        changes: dict[bytes, dict[str, bytes]] = {}
+        for row in rows:
+            changes.setdefault(record_key(table, row.key), {}).update(row.values or {})
+        results = await self._update(changes)
+        return [results[record_key(table, row.key)] for row in rows]
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        answers = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
+        return [_result_of_delete(answer) for answer in answers]
+
+    def _read(self, answer: Any, fields: Sequence[str] | None) -> Result:
+        if isinstance(answer, Result):
+            return answer
+        return self._fields.result(from_json(answer.kvs[0].value), fields) if answer.kvs else MISSING
+
+    async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
+        results, writes = {}, {}
+        for key, read in zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True):
+            value = _changed_record(read, changes[key])
+            if isinstance(value, Result):
+                results[key] = value
+            else:
+                writes[key] = _put_unless_missing(key, value)
+        for key, answer in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
+            if isinstance(answer, Result):
+                results[key] = answer
+            else:
+                results[key] = MISSING if answer.succeeded else DONE
+        return results
+
+    async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
+        """The answer to each request, or the ``Result`` of its failure. Several requests share a transaction."""
+        if len(requests) == 1:
+            return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
+        answers = []
+        for part in in_parts(requests):
+            request = TxnRequest(success=[RequestOp(**{_NAMES[type(each)]: each}) for each in part])  # type: ignore[arg-type]
+            answer = await self._calls.run(self.members, if_lost, Channel.call, request)
+            if isinstance(answer, Result):
+                answers += [answer] * len(part)
+            else:
+                answers += [getattr(each, each.WhichOneof("response")) for each in answer.responses]
+        return answers
+
+    async def ask(self, request: object) -> Any:
+        return await self._calls.ask(self.members, Channel.call, request)
+
+
+def _changed_record(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
+    """The value that an update writes after this answer to its read, or why it writes nothing."""
+    if isinstance(read, Result):
+        return read
+    if not read.kvs:
+        return MISSING
+    return changed_json(read.kvs[0].value, values) or NO_RECORD
+
+
+def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
+    """For batches, in which ``ignore_lease`` would let one missing record fail all others."""
+    return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
+
+
+def _result_of_delete(answer: Any) -> Result:
+    if isinstance(answer, Result):
+        return answer
+    return DONE if answer.deleted else MISSING

@@ -1,0 +1,19 @@
+"""etcd's names."""
+
+from __future__ import annotations
+
+from ycsbpy.drivers.server_entry import ServerEntry
+
+__all__ = ["ETCD"]
+
+ETCD = ServerEntry(
+    name="etcd",
+    title="etcd",
+    driver="ycsbpy.databases.etcd.driver:EtcdDriver",
+    other_schemes=dict.fromkeys(("etcd", "http", "https"), "for etcd, write etcd -p etcd.endpoints=http://HOST:PORT"),
+    other_properties={
+        "host": "write etcd.endpoints=HOST:PORT",
+        "port": "write etcd.endpoints=HOST:PORT",
+        "url": "write etcd.endpoints=http://HOST:PORT",
+    },
+)

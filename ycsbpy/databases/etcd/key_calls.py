@@ -1,0 +1,257 @@
+"""A scenario's calls on keys and values on etcd. A key is stored as ``TABLE:KEY``.
+
+A transaction reads at the revision of its first read. Its commit is one request, which writes only if the keys still
+have the revisions of that snapshot. An optimistic transaction compares the keys that it writes. etcd has no locks, so a
+pessimistic one compares the keys that it has read for a change: it has a conflict where TiKV would let it wait.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.etcd.catalog import MOST_REQUESTS, in_parts
+from ycsbpy.databases.etcd.members import Channel
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, refusal
+from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
+from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.ops import Outcome, Result
+from ycsbpy.proto.etcdpb_pb2 import (
+    Compare,
+    DeleteRangeRequest,
+    LeaseGrantRequest,
+    PutRequest,
+    RangeRequest,
+    RequestOp,
+    TxnRequest,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.etcd.members import Members
+    from ycsbpy.drivers.access import Pair, Transaction
+
+__all__ = ["EtcdAccess"]
+
+_SHARED_LEASE_S = 1
+"""The puts of this time share a lease, which lasts that much longer than their time to live."""
+_NO_LIMIT = 2**62
+_COMPACTED = "etcdserver: mvcc: required revision has been compacted"
+_ADVICE = {
+    "etcdserver: too many operations in txn request": "write or lock fewer keys at once, or raise etcd's --max-txn-ops",
+    "etcdserver: request is too large": "write less at once, or raise etcd's --max-request-bytes",
+}
+
+
+class _Lease(NamedTuple):
+    id: int
+    shared_until: float
+
+
+class _ReadAnswer(NamedTuple):
+    """The answer to a read. ``stored`` has etcd's ``KeyValue`` for each key, in the order of the answer."""
+
+    revision: int
+    stored: dict[bytes, Any]
+
+    @property
+    def values(self) -> dict[bytes, bytes]:
+        return {key: pair.value for key, pair in self.stored.items()}
+
+
+class _Table:
+    """Makes and sends the requests. The revision 0 is the newest one."""
+
+    def __init__(self, calls: Calls, members: Members, name: str) -> None:
+        self._calls, self._members = calls, members
+        self.prefix, self._end = table_range(name, b"")
+
+    async def call(self, if_lost: Outcome, request: object) -> Any:
+        """Send one request, and return its answer. Raises ``AccessError``."""
+        answer = await self._calls.run(self._members, if_lost, Channel.call, request)
+        if not isinstance(answer, Result):
+            return answer
+        if answer.detail == _COMPACTED:  # another attempt gets a new snapshot
+            raise AccessError(Outcome.FAILED, WRITE_CONFLICT, answer.detail)
+        advice = _ADVICE.get(answer.detail)
+        raise AccessError(answer.outcome, answer.error, f"{answer.detail}; {advice}" if advice else answer.detail)
+
+    async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _ReadAnswer:
+        """All keys are read at one revision, also if that takes several requests."""
+        stored: dict[bytes, Any] = {}
+        for first in range(0, len(keys), MOST_REQUESTS):
+            requests = [
+                RangeRequest(key=self.prefix + key, revision=revision, serializable=may_be_stale and not first)
+                for key in keys[first : first + MOST_REQUESTS]
+            ]
+            if len(requests) == 1:
+                answer = await self.call(READS, requests[0])
+                stored |= self._by_key(answer.kvs)
+            else:
+                answer = await self.call(READS, TxnRequest(success=[RequestOp(range=each) for each in requests]))
+                stored |= self._by_key(pair for each in answer.responses for pair in each.range.kvs)
+            revision = revision or answer.header.revision
+        return _ReadAnswer(revision, stored)
+
+    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, **options: Any) -> _ReadAnswer:
+        """``options`` are further fields of the request."""
+        if count <= 0 or (end and start >= end):  # etcd would take the count 0 for no limit
+            return _ReadAnswer(options.get("revision", 0), {})
+        request = RangeRequest(
+            key=self.prefix + start,
+            range_end=self.prefix + end if end else self._end,
+            limit=min(count, _NO_LIMIT),
+            sort_order=RangeRequest.DESCEND if reverse else RangeRequest.NONE,
+            **options,
+        )
+        answer = await self.call(READS, request)
+        return _ReadAnswer(request.revision or answer.header.revision, self._by_key(answer.kvs))
+
+    def write(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
+        """``None`` deletes the key."""
+        if value is None:
+            return RequestOp(delete_range=DeleteRangeRequest(key=self.prefix + key))
+        return RequestOp(put=PutRequest(key=self.prefix + key, value=value, lease=lease))
+
+    def unchanged(self, key: bytes, revision: int) -> Compare:
+        """The condition that a key was last written at this revision, or with 0, that it is absent."""
+        return Compare(key=self.prefix + key, target=Compare.MOD, mod_revision=revision)
+
+    def _by_key(self, pairs: Iterable[Any]) -> dict[bytes, Any]:
+        return {pair.key[len(self.prefix) :]: pair for pair in pairs}
+
+
+class EtcdAccess(AutoCommit):
+    """A scenario's calls on one table in etcd. It has both transactions and the calls of raw data."""
+
+    def __init__(self, calls: Calls, members: Members, config: Config, table: str, *, atomic: bool) -> None:
+        super().__init__(calls.seconds)
+        self.call_seconds = calls.seconds
+        """It replaces ``tikv.timeout`` as the time for all attempts of a transaction."""
+        self._table = _Table(calls, members, table)
+        self._atomic = atomic
+        self._is_raw = config.text("tikv.type") == "raw"
+        self._allows_stale_reads = config.boolean("etcd.serializable_reads")
+        self._leases: dict[int, _Lease] = {}
+        """By their time to live."""
+
+    @property
+    def _may_be_stale(self) -> bool:
+        return self._allows_stale_reads and not reads_the_leader()
+
+    def begin(self, *, pessimistic: bool = False) -> Transaction:
+        return _Transaction(self._table, pessimistic=pessimistic)
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        return (await self.get_many([key])).get(key)
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        return (await self._table.read(checked_keys(keys), 0, may_be_stale=self._may_be_stale)).values
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        found = await self._table.scan(
+            start, end, count, reverse=reverse, keys_only=keys_only, serializable=self._may_be_stale
+        )
+        return list(found.values.items())
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        values = checked_pairs(pairs)
+        lease = await self._lease(ttl)
+        await self._write([self._table.write(key, value, lease) for key, value in values.items()])
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        await self._write([self._table.write(key, None) for key in checked_keys(keys)])
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        if not self._atomic:
+            raise refusal("atomic")
+        table = self._table
+        checked_pairs({key: value})
+        condition = table.unchanged(key, 0)
+        if expected is not None:
+            condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
+        write = table.write(key, value, await self._lease(ttl))
+        read = RequestOp(range=RangeRequest(key=table.prefix + key))
+        answer = await table.call(WRITES, TxnRequest(compare=[condition], success=[write], failure=[read]))
+        if answer.succeeded:
+            return True, expected
+        return False, next((pair.value for pair in answer.responses[0].range.kvs), None)
+
+    async def _write(self, writes: Sequence[RequestOp]) -> None:
+        """Only raw data may be written in parts."""
+        parts = in_parts(writes) if self._is_raw or not writes else [writes]
+        for number, part in enumerate(parts):
+            try:
+                await self._table.call(WRITES, TxnRequest(success=part))
+            except AccessError as error:
+                outcome = Outcome.UNKNOWN if number else error.result.outcome
+                raise AccessError(outcome, error.result.error, error.result.detail) from None
+
+    async def _lease(self, ttl: int | None) -> int:
+        """The lease for a put; 0 is none."""
+        if not ttl:
+            return 0
+        if ttl < 0:
+            raise ValueError(f"ttl must be 0 or more, not {ttl}")
+        now = time.monotonic()
+        if ttl in self._leases and now < self._leases[ttl].shared_until:
+            return self._leases[ttl].id
+        granted = await self._table.call(READS, LeaseGrantRequest(ttl=ttl + _SHARED_LEASE_S))  # it writes no key
+        self._leases = {seconds: lease for seconds, lease in self._leases.items() if now < lease.shared_until}
+        self._leases[ttl] = _Lease(granted.id, now + _SHARED_LEASE_S)
+        return self._leases[ttl].id
+
+
+class _Transaction(BufferedTransaction):
+    def __init__(self, table: _Table, *, pessimistic: bool) -> None:
+        super().__init__(pessimistic=pessimistic)
+        self._table = table
+        self._revision = 0
+        self._first_read = asyncio.Lock()
+        self._written_at: dict[bytes, int] = {}
+        """The revision of each key that was read; 0 for an absent one."""
+
+    async def _in_snapshot(self, read: Callable[[int], Awaitable[_ReadAnswer]]) -> dict[bytes, bytes]:
+        """``read`` gets the revision. Other reads wait for the first one, which finds it out."""
+        found = None
+        async with self._first_read:
+            if not self._revision:
+                found = await read(0)
+                self._revision = found.revision
+        found = found or await read(self._revision)
+        self._written_at |= {key: pair.mod_revision for key, pair in found.stored.items()}
+        return found.values
+
+    async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
+        values = await self._in_snapshot(lambda revision: self._table.read(keys, revision))
+        self._written_at |= {key: 0 for key in keys if key not in values}
+        return values
+
+    async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+        def scan(revision: int) -> Awaitable[_ReadAnswer]:
+            return self._table.scan(start, end, count, reverse=reverse, keys_only=keys_only, revision=revision)
+
+        return list((await self._in_snapshot(scan)).items())
+
+    async def _commit(self) -> None:
+        """A transaction that has read nothing cannot have missed a change."""
+        compared = sorted(self._locked if self._pessimistic or not self._revision else self._writes)
+        if not compared and not self._writes:
+            return
+        await self._read([key for key in compared if key not in self._written_at])
+        request = TxnRequest(
+            compare=[self._table.unchanged(key, self._written_at[key]) for key in compared],
+            success=[self._table.write(key, value) for key, value in self._writes.items()],
+        )
+        if not (await self._table.call(WRITES if self._writes else READS, request)).succeeded:
+            raise write_conflict()

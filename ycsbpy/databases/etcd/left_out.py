@@ -1,0 +1,43 @@
+"""Names the members that got no calls during a phase, or during a part of it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.common.watcher import ServerWatcher
+from ycsbpy.databases.etcd.counters import read_etcd
+from ycsbpy.measure.problems import Kind, make_problem, worst_first
+from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.databases.etcd.members import Members
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["MemberWatcher"]
+
+
+class MemberWatcher(ServerWatcher):
+    """Watches etcd during a phase. Besides reading its counters, it adds a warning to the result if a member could not
+    be reached, because the other members then got its load."""
+
+    def __init__(self, members: Members, ask: Callable[[object], Awaitable[object]]) -> None:
+        super().__init__(lambda: read_etcd(members.connectors, ask), lambda: ask(MemberListRequest()))
+        self._members = members
+
+    async def begin(self, *, reads: bool) -> None:
+        for member in self._members.reached():
+            member.problem = ""
+        await super().begin(reads=reads)
+
+    async def end(self, summary: Summary) -> Summary:
+        members = self._members.connectors
+        reasons = [member.problem for member in members if member.problem]
+        summary = await super().end(summary)
+        if not reasons or len(members) == 1:
+            return summary
+        text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "
+        problem = make_problem(Kind.MEMBER_LEFT_OUT, text + "; ".join(reasons))
+        return replace(summary, problems=worst_first([*summary.problems, problem]))

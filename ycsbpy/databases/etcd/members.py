@@ -1,0 +1,275 @@
+"""One gRPC channel to each member of etcd. Calls take the members in turn, and leave out those that do not answer."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from itertools import cycle
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from ycsbpy.config.tls import connection_problem
+from ycsbpy.databases.common.connections import Connections, Connector, SharedConnection, one_line
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.settings import address_text, go_seconds
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+from ycsbpy.proto import etcdpb_pb2 as etcdpb
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.tls import TlsContext
+
+__all__ = ["NO_SUCH_KEY", "OLD_TOKEN", "Channel", "EtcdConnector", "Members", "refusal", "status_result"]
+
+_OPTIONS = (
+    ("grpc.max_receive_message_length", -1),
+    ("grpc.use_local_subchannel_pool", 1),  # a new channel must not inherit the connection of a failed one
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.enable_retries", 0),
+    ("grpc.enable_channelz", 0),
+)
+_METHODS: dict[Any, tuple[str, Any]] = {
+    etcdpb.RangeRequest: ("KV/Range", etcdpb.RangeResponse),
+    etcdpb.PutRequest: ("KV/Put", etcdpb.PutResponse),
+    etcdpb.DeleteRangeRequest: ("KV/DeleteRange", etcdpb.DeleteRangeResponse),
+    etcdpb.TxnRequest: ("KV/Txn", etcdpb.TxnResponse),
+    etcdpb.LeaseGrantRequest: ("Lease/LeaseGrant", etcdpb.LeaseGrantResponse),
+    etcdpb.AuthenticateRequest: ("Auth/Authenticate", etcdpb.AuthenticateResponse),
+    etcdpb.MemberListRequest: ("Cluster/MemberList", etcdpb.MemberListResponse),
+    etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
+}
+_RECONNECT_PAUSE_S = 0.5
+_NOT_DONE = {
+    grpc.StatusCode.INVALID_ARGUMENT,
+    grpc.StatusCode.PERMISSION_DENIED,
+    grpc.StatusCode.UNAUTHENTICATED,
+    grpc.StatusCode.UNIMPLEMENTED,
+}
+_CANNOT_SERVE = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
+_WRONG_SERVER = (*_CANNOT_SERVE, "etcdserver: request timed out")
+"""The last is how a member that has lost the others answers most calls."""
+_ALSO_NOT_DONE = (*_CANNOT_SERVE, "etcdserver: too many requests", "grpc: received message larger than max")
+"""Not "database space exceeded": the write that crosses the quota is applied, and gets that error."""
+OLD_TOKEN = (
+    "etcdserver: invalid auth token",
+    "etcdserver: revision of auth store is old",
+    "auth: revision in header is old",
+    "etcdserver: user name is empty",
+)
+"""The token has expired, or users, roles or the need for them have changed since the login.
+etcd has not executed the call."""
+NO_SUCH_KEY = "etcdserver: key not found"
+_NO_USERS = "etcdserver: authentication is not enabled"
+
+
+def refusal(error: Exception) -> Result | None:
+    """The result of a write that etcd has answered with an error; ``None`` if it has not answered."""
+    if not isinstance(error, grpc.aio.AioRpcError):
+        return None
+    return status_result(error.code(), error.details() or "")
+
+
+def status_result(code: grpc.StatusCode, message: str) -> Result | None:
+    text = one_line(Exception(message or code.name))
+    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE + OLD_TOKEN):
+        return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
+    if text.startswith("etcdserver:"):
+        return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)
+    return None
+
+
+class Channel:
+    """A gRPC channel to one member, with the token of its login."""
+
+    def __init__(self, member: EtcdConnector, channel: grpc.aio.Channel) -> None:
+        self.member = member
+        self.channel = channel
+        self._methods: dict[type, Any] = {
+            request: channel.unary_unary(f"/etcdserverpb.{path}", request.SerializeToString, response.FromString)
+            for request, (path, response) in _METHODS.items()
+        }
+        self._token: tuple[tuple[str, str], ...] | None = None
+        self._logging_in = asyncio.Lock()
+
+    @property
+    def token(self) -> str:
+        return dict(self._token or ()).get("token", "")
+
+    async def call(self, request: object, *, may_log_in: bool = True) -> Any:
+        """Call the method that takes this request. If etcd refuses the token, log in and call once more."""
+        token = self._token
+        try:
+            return await self._methods[type(request)](request, metadata=token)
+        except grpc.aio.AioRpcError as error:
+            if refusal(error) is None:
+                raise ConnectionError(error.details()) from None
+            if not (may_log_in and self.member.login.name and error.details() in OLD_TOKEN):
+                raise
+        async with self._logging_in:
+            if self._token is token:
+                await self.log_in()
+        return await self.call(request, may_log_in=False)
+
+    async def log_in(self) -> None:
+        """Like etcd's own client, go on without a token if the server has no users."""
+        try:
+            answer = await self._methods[etcdpb.AuthenticateRequest](self.member.login)
+        except grpc.aio.AioRpcError as error:
+            if error.details() != _NO_USERS:
+                raise
+            self._token = None
+        else:
+            self._token = (("token", answer.token),)
+
+
+class EtcdConnector(Connector[Channel]):
+    """Makes the channels to one member, and remembers why that has failed."""
+
+    def __init__(
+        self, host: str, port: int, tls: TlsContext | None, credentials: grpc.ChannelCredentials | None, config: Config
+    ) -> None:
+        """``tls`` has the same files as ``credentials``, for the native engine."""
+        self.host, self.port, self.tls = host, port, tls
+        self.address = address_text(host, port)
+        self.place = f"etcd at {self.address}"
+        self.seconds = go_seconds(config, "etcd.dial_timeout")
+        self.version = "unknown"
+        self.problem = ""
+        """Why an attempt to connect has failed. It stays until a phase begins with a connection to this member."""
+        self.closing: set[asyncio.Task[None]] = set()
+        self.login = etcdpb.AuthenticateRequest(
+            name=config.text("etcd.username"), password=config.text("etcd.password")
+        )
+        self._credentials = credentials
+        self._grace_s = 2 * config.number("etcd.timeout")
+        self._probe = etcdpb.RangeRequest(key=b"ycsbpy", serializable=config.boolean("etcd.serializable_reads"))
+
+    async def connect(self) -> Channel:
+        target = f"dns:///{self.address}"
+        if self._credentials is None:
+            channel = Channel(self, grpc.aio.insecure_channel(target, _OPTIONS))
+        else:
+            channel = Channel(self, grpc.aio.secure_channel(target, self._credentials, _OPTIONS))
+        try:
+            if self.login.name:
+                await channel.log_in()
+            with suppress(grpc.aio.AioRpcError):  # it may tell its status only to root
+                self.version = (await channel.call(etcdpb.StatusRequest())).version
+            await self.check_reads(channel)
+        except BaseException:
+            self.abort(channel)
+            raise
+        return channel
+
+    async def connected(self) -> Channel:
+        try:
+            return await super().connected()
+        except ClusterError as error:
+            self.problem = str(error)
+            raise
+
+    async def check_reads(self, channel: Channel) -> None:
+        """Raise an error unless the member serves reads. A member that has lost the others, or has just come back,
+        tells its status long before it can read."""
+        try:
+            await channel.call(self._probe)
+        except grpc.aio.AioRpcError as error:
+            if error.code() is not grpc.StatusCode.PERMISSION_DENIED:
+                raise
+
+    def abort(self, connection: Channel) -> None:
+        """The other calls on the channel end first, each with its own answer or time limit."""
+        task = asyncio.create_task(connection.channel.close(self._grace_s))
+        self.closing.add(task)
+        task.add_done_callback(self.closing.discard)
+
+    def place_of(self, connection: Channel) -> str:
+        return connection.member.place
+
+    def is_open(self, connection: Channel) -> bool:
+        return connection.channel.get_state() is grpc.ChannelConnectivity.READY
+
+    def why_not(self, error: Exception) -> str:
+        if isinstance(error, grpc.aio.AioRpcError):
+            error = Exception(error.details())
+        has_tls = self._credentials is not None
+        _, reason = connection_problem(one_line(error), tls=has_tls, for_tls="https:// in etcd.endpoints")
+        if "user name is empty" in reason:
+            return "it needs a user; set etcd.username and etcd.password, or etcd.cert_file"
+        return reason
+
+
+class Members(Connections[Channel]):
+    """The connections to all members, which get the calls in turn. A member without a connection is tried in the
+    background, so no call waits for it while another one answers."""
+
+    def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
+        super().__init__(connectors[0])
+        self.connectors = connectors
+        self.renewals = Renewals(_WRONG_SERVER)
+        for connector in connectors:
+            connector.renewals = self.renewals
+        self._members = {connector: SharedConnection(connector) for connector in connectors}
+        self._turns = cycle(self._members.values())
+        self._attempts: dict[SharedConnection[Channel], asyncio.Task[None]] = {}
+
+    def reached(self) -> list[EtcdConnector]:
+        return [connector for connector, member in self._members.items() if member.take_idle()]
+
+    async def open(self) -> None:
+        """Try all members. Raises ``ClusterError`` if none answers."""
+        answers = await asyncio.gather(*(member.take() for member in self._members.values()), return_exceptions=True)
+        errors = [answer for answer in answers if isinstance(answer, BaseException)]
+        if len(errors) == len(answers):
+            raise errors[0]
+
+    def take_idle(self) -> Channel | None:
+        for _ in self._members:
+            member = next(self._turns)
+            if (channel := member.take_idle()) is not None:
+                return channel
+            if member not in self._attempts and len(self._members) > 1:
+                self._attempts[member] = asyncio.create_task(self._reconnect(member))
+        return None
+
+    async def take(self) -> Channel:
+        return self.take_idle() or await next(self._turns).take()
+
+    async def valid_token(self, connector: EtcdConnector) -> str:
+        """The token with which a member serves reads now; empty without a user. Raises ``ClusterError``."""
+        member = self._members[connector]
+        if (channel := member.take_idle()) is not None:
+            try:
+                async with asyncio.timeout(connector.seconds):
+                    await connector.check_reads(channel)
+            except (OSError, grpc.aio.AioRpcError):
+                member.discard(channel)
+        return (await member.take()).token
+
+    async def _reconnect(self, member: SharedConnection[Channel]) -> None:
+        try:
+            await member.take()
+        except ClusterError:
+            await asyncio.sleep(_RECONNECT_PAUSE_S)
+        finally:
+            del self._attempts[member]
+
+    def give_back(self, connection: Channel) -> None:
+        pass
+
+    def discard(self, connection: Channel, *, is_lost: bool = True) -> None:
+        self._members[connection.member].discard(connection, is_lost=is_lost)
+
+    def close(self) -> None:
+        for attempt in self._attempts.values():
+            attempt.cancel()
+        for member in self._members.values():
+            member.close()
+
+    async def wait_closed(self) -> None:
+        await asyncio.gather(*self._attempts.values(), return_exceptions=True)
+        await asyncio.gather(*(task for connector in self._members for task in connector.closing))

@@ -1,0 +1,81 @@
+"""etcd in the native engine (``ext/servers/etcd``). Each thread has one connection to each member.
+
+The driver's own channel finds out whether a member can serve, and logs in. The engine uses its token.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import grpc
+
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.records import json_obstacle, needs_no_escapes
+from ycsbpy.databases.etcd.catalog import MOST_BYTES, MOST_REQUESTS
+from ycsbpy.databases.etcd.members import NO_SUCH_KEY, OLD_TOKEN, status_result
+from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.rowcodec import field_names, table_range
+from ycsbpy.errors import ClusterError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.etcd.members import Members
+    from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.ops import Result
+
+__all__ = ["EtcdPath"]
+
+_CLIENTS_PER_THREAD = 256
+"""The calls of a thread share its system calls, so fewer clients would need more CPU for each operation."""
+
+
+class EtcdPath(ServerPath):
+    codec = "etcd"
+    needs_all = False
+
+    def __init__(self, members: Members, config: Config) -> None:
+        self._members = members
+        self._config = config
+        self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()
+        self.place = "etcd at " + ",".join(member.address for member in members.connectors)
+        self.seconds = config.number("etcd.timeout")
+        self.connect_seconds = 3 * members.connector.seconds  # to check the channel, to replace it, and for the wire
+
+    def obstacle(self, work: NativeWork) -> str:
+        return super().obstacle(work) or json_obstacle(self._config)
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=field_names(self._config), is_plain_name=needs_no_escapes)
+
+    def threads(self, clients: int) -> int:
+        return max(1, min(super().threads(clients), clients // _CLIENTS_PER_THREAD))
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        return {0: threads * len(self._members.connectors)}
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        member = self._members.connectors[number % len(self._members.connectors)]
+        token = await self._members.valid_token(member)
+        try:
+            await wire.connect((member.host, member.port))
+            if member.tls is not None:
+                await wire.start_tls(member.tls, member.host, http2=True)
+        except OSError as error:
+            member.problem = f"cannot connect to {member.place}: {one_line(error)}"
+            raise ClusterError(member.problem) from None
+        needs_login = OLD_TOKEN if member.login.name else ()
+        return member.address, member.tls is not None, token, round(member.seconds * 1000), *needs_login
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        """``code`` is the name of a status and then the message, because the meaning depends on both."""
+        return status_result(grpc.StatusCode[code.partition(" ")[0]], message)
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        prefix, end = table_range(self.table, b"")
+        return prefix, end, self._serializable, MOST_REQUESTS, MOST_BYTES, NO_SUCH_KEY

@@ -1,0 +1,223 @@
+"""Tables in MongoDB are collections. The notes about them are documents in the collection ``ycsbpy.tables``."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from pymongo.errors import OperationFailure
+
+from ycsbpy.databases.mongodb.databases import ADMIN, NOTES, documents_of
+from ycsbpy.databases.mongodb.layout import Layout, read_layout
+from ycsbpy.databases.mongodb.sessions import UNAUTHORIZED, reason_of
+from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+
+    from pymongo.asynchronous.client_session import AsyncClientSession
+    from pymongo.asynchronous.collection import AsyncCollection
+
+    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.mongodb.databases import Databases
+    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.ops import Row
+
+__all__ = ["WHOLE_TABLE_S", "MongoCatalog", "fields_of"]
+
+T = TypeVar("T")
+
+_PAGE = 10_000
+_OF_APPLICATIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
+WHOLE_TABLE_S = 600.0
+_ILLEGAL_OPERATION = 20
+
+
+class _NotAllowedError(UsageError):
+    pass
+
+
+class MongoCatalog(Catalog):
+    _ycsbpy_drops_whole = True
+
+    def __init__(self, databases: Databases, calls: Calls, sessions: Pool[AsyncClientSession]) -> None:
+        self._databases = databases
+        self._calls, self._sessions = calls, sessions
+        self._reloaded: set[str] = set()
+
+    def _collection(self, table: str) -> AsyncCollection[Document]:
+        return self._databases.home_of(table).on_primary[table]
+
+    def _notes(self, table: str) -> AsyncCollection[Document]:
+        return self._databases.home_of(table).on_primary[NOTES]
+
+    async def notes(self, table: str) -> dict[str, str]:
+        try:
+            notes = await self.ask(self._notes(table).find({"_id.table": table}).to_list)
+        except _NotAllowedError:  # go-ycsb needs rights only on the table
+            return {}
+        return {str(note["_id"].get("name")): str(note.get("text")) for note in notes}
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        notes, note = self._notes(table), _note(table, name)
+        await self._calls.ask(
+            self._sessions, lambda session: notes.replace_one(note, {"text": text}, upsert=True, session=session)
+        )
+
+    async def delete_note(self, table: str, name: str) -> None:
+        await self._calls.ask(
+            self._sessions, lambda session: self._notes(table).delete_one(_note(table, name), session=session)
+        )
+
+    async def is_empty(self, table: str) -> bool:
+        try:
+            return await self.ask(partial(self._collection(table).find_one, {}, ["_id"])) is None
+        except _NotAllowedError:  # a load needs only the privilege to insert
+            return False
+
+    async def check_access(self, table: str) -> None:
+        """Raise ``UsageError`` unless the workload can read the table. That may need no primary."""
+        try:
+            await self.ask(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
+        except _NotAllowedError as error:
+            raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
+
+    async def layout(self, table: str) -> Layout:
+        return await read_layout(self.command_if_allowed, self._databases.home_of(table).name, table)
+
+    async def listed(self, table: str) -> list[Document]:
+        """The name and the type of the table; empty if there is none, or if the server does not tell."""
+        return documents_of(await self.command_if_allowed(self._databases.home_of(table).name, _names_only(table)))
+
+    def plan_reload(self, table: str) -> None:
+        """A load follows the drop of this table (``dropdata``), so its shards, indexes and options should stay."""
+        self._reloaded.add(table)
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        home = self._databases.home_of(table)
+        listing = _names_only(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
+        found = documents_of(await self.ask(lambda: home.on_primary.command(listing)))
+        if not found:
+            return ()
+        if not selection.all_keys:
+            await self._check_rules(table, found[0], selection)
+            await self._check_records(table, selection)
+        remarks = []
+        if table in self._reloaded:
+            layout = await self.layout(table)
+            if not layout.is_plain or home.name == ADMIN:  # workers look for the table in admin only while it exists
+                obstacle = await self._obstacle_to_deletes(table)
+                if not obstacle:
+                    await self._empty(table, selection)
+                    return [] if layout.is_plain else [f"it keeps its layout: {layout}"]
+                if not layout.is_plain:
+                    remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {obstacle}"]
+        if home.name == ADMIN and is_router(await self.command_if_allowed(ADMIN, {"isMaster": 1})):
+            await self.ask(partial(self._collection(table).delete_many, {}), WHOLE_TABLE_S)
+            selection.emptied_whole()
+            return ["a sharded cluster cannot drop a collection in admin"]
+        await self.ask(lambda: home.on_primary.drop_collection(table), WHOLE_TABLE_S)
+        selection.dropped_whole()
+        return remarks
+
+    async def _obstacle_to_deletes(self, table: str) -> str:
+        """Why the server does not let us delete single records; empty if it does."""
+
+        async def delete_nothing() -> str:
+            try:
+                await self._collection(table).delete_many({"_id": {"$in": []}})
+            except OperationFailure as error:
+                if error.code == UNAUTHORIZED:
+                    return "the user lacks the privilege to remove"
+                if error.code != _ILLEGAL_OPERATION:  # before MongoDB 5.0, for a capped collection
+                    raise
+                return reason_of(error)
+            return ""
+
+        return await self.ask(delete_nothing)
+
+    async def _empty(self, table: str, selection: Selection) -> None:
+        """Delete the records page by page. MongoDB cannot truncate, and a collection that is created again would lack
+        its chunks and zones."""
+        async for page in self._pages(table):
+            chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
+            await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), WHOLE_TABLE_S)
+        selection.emptied_whole()
+
+    async def _check_rules(self, table: str, description: Document, selection: Selection) -> None:
+        """Even an empty collection is an application's if it has rules or indexes for its documents."""
+        for option in _OF_APPLICATIONS:
+            if description.get("options", {}).get(option):
+                selection.refuse(f"it has the option {option}")
+        indexes = await self.ask(self._collection(table).index_information)
+        selection.check_fields(field for index in indexes.values() for field, _ in index["key"] if field != "_id")
+
+    async def _check_records(self, table: str, selection: Selection) -> None:
+        for direction in (1, -1):  # other types than strings are at the ends of the index
+            end = await self.ask(partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)]))
+            if end is not None and type(end["_id"]) is not str:
+                selection.refuse("it has an _id that is no string")
+        async for page in self._pages(table):
+            await selection.check_records(page, partial(self._rows, table))
+
+    async def _pages(self, table: str) -> AsyncIterator[list[bytes]]:
+        """All keys that are strings, in their order."""
+        collection = self._collection(table)
+        after: Document = {"$gte": ""}
+        while page := await self.ask(collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list):
+            yield [document["_id"].encode() for document in page]
+            after = {"$gt": page[-1]["_id"]}
+
+    async def _rows(self, table: str, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+        documents = await self.ask(
+            self._collection(table).find({"_id": {"$in": [key.decode() for key in keys]}}).to_list
+        )
+        return {document["_id"].encode(): fields_of(document) for document in documents}
+
+    async def command_if_allowed(self, database: str, command: Document) -> Document:
+        """The primary's answer; empty if the user lacks a privilege, or the server the command."""
+
+        async def ask() -> Document:
+            try:
+                return await self._databases.usual.on_primary.client[database].command(command)
+            except OperationFailure:
+                return {}
+
+        return await self.ask(ask)
+
+    async def ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
+        """Do some work on a session, within a time limit. A missing privilege is a ``UsageError``, because nothing was
+        changed and repeating does not help."""
+
+        async def attempt(session: AsyncClientSession) -> T:
+            can_bind = hasattr(session, "bind")  # since PyMongo 4.17; the work is cancelled by its session
+            try:
+                async with session.bind(end_session=False) if can_bind else nullcontext():
+                    return await work()
+            except OperationFailure as error:
+                if error.code != UNAUTHORIZED:
+                    raise
+                raise _NotAllowedError(f"mongodb: {reason_of(error)}") from None
+
+        return await self._calls.ask(self._sessions, attempt, seconds=seconds)
+
+
+def fields_of(document: Document) -> dict[str, bytes] | None:
+    """The fields of a document; ``None`` unless all are binary."""
+    values = dict(document)
+    del values["_id"]
+    return values if set(map(type, values.values())) <= {bytes} else None
+
+
+def _names_only(table: str) -> Document:
+    """The command that lists the name and the type of a table. It needs no privilege."""
+    return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
+
+
+def _note(table: str, name: str) -> Document:
+    return {"_id": {"table": table, "name": name}}

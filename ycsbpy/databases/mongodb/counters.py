@@ -1,0 +1,70 @@
+"""The settings and counters of MongoDB."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.common.watcher import Reading, Sample, Table, chosen, size_text, translated
+from ycsbpy.databases.mongodb.write_concern import is_router, write_setup
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.write_concern import Ask
+
+__all__ = ["read_mongodb"]
+
+_CACHE = "wiredTigerCacheSizeGB"
+_COUNTERS: Table = {
+    "uptimeMillis": ("uptime_s", 1e-3),
+    **{f"opcounters.{name}": ("requests", 1) for name in ("query", "insert", "update", "delete")},
+    "wiredTiger.log.log sync operations": ("syncs", 1),
+    "wiredTiger.log.log sync time duration (usecs)": ("sync_s", 1e-6),
+    "wiredTiger.cache.pages requested from the cache": ("pages", 1),
+    "wiredTiger.cache.application threads page read from disk to cache count": ("misses", 1),
+    "wiredTiger.cache.application threads page read from disk to cache time (usecs)": ("miss_s", 1e-6),
+    "metrics.queryExecutor.collectionScans.total": ("full_scans:", 1),
+    "metrics.queryExecutor.scannedObjects": ("scanned_rows:", 1),
+    "metrics.queryExecutor.scanned": ("indexed_rows", 1),
+    **{f"metrics.document.{name}": ("changed_rows", 1) for name in ("updated", "deleted")},
+    "metrics.operation.writeConflicts": ("conflicts", 1),
+    **{
+        f"locks.{lock}.timeAcquiringMicros.{mode}": (ours, 1e-6)
+        for lock, ours in (("Global", "global_lock_s"), ("Database", "table_lock_s"), ("Collection", "table_lock_s"))
+        for mode in "rw"
+    },
+}
+
+
+async def read_mongodb(ask: Ask, address: str, concern: Document, database: str, layout: str) -> Reading:
+    """Read the server's settings and counters. ``concern`` is the write concern of our writes, which go to a table in
+    ``database`` with this layout."""
+    hello, status = await ask({"isMaster": 1}), _with_dotted_names(await ask({"serverStatus": 1}))
+    cache = {"WiredTiger's cache": size_text(status.get("wiredTiger.cache.maximum bytes configured"))}
+    setup = replace(await write_setup(ask, hello, concern, database), settings=chosen(cache, cache), layout=layout)
+    if status.get("storageEngine.persistent") is False:
+        setup = replace(setup, syncs=False)
+    if not status:
+        gap = "the server's counters (serverStatus needs the role clusterMonitor)"
+        if "setName" in hello:
+            gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
+        return Reading(setup=setup, gap=gap)
+    counters = translated(_COUNTERS, status)
+    if "scanned_rows:" in counters:  # it includes the documents that were found by an index
+        counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
+    if "locks.Global.acquireCount.r" in status:  # the others appear with the first wait
+        counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
+    gap = "the shards' counters and settings (a router does not tell them)" if is_router(hello) else ""
+    sample = Sample(counters, str(status.get("host")))
+    return Reading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE)
+
+
+def _with_dotted_names(document: Mapping[str, object], prefix: str = "") -> Document:
+    flat: Document = {}
+    for name, value in document.items():
+        if isinstance(value, Mapping):
+            flat |= _with_dotted_names(value, f"{prefix}{name}.")
+        else:
+            flat[prefix + name] = value
+    return flat

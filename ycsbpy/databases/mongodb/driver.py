@@ -1,0 +1,397 @@
+"""The driver ``mongodb``. A table is a collection. A record is a document whose ``_id`` is the key as a string, and
+whose fields are binary.
+
+Most calls are plain commands, because PyMongo's cursors and result objects need a third more CPU.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, Self
+
+import pymongo
+from pymongo.errors import InvalidName, OperationFailure
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.connections import Pool, one_line
+from ycsbpy.databases.common.records import DONE, MISSING, NO_RECORD, Fields
+from ycsbpy.databases.common.watcher import Reading, ServerWatcher
+from ycsbpy.databases.mongodb import checks
+from ycsbpy.databases.mongodb.catalog import MongoCatalog, fields_of
+from ycsbpy.databases.mongodb.counters import read_mongodb
+from ycsbpy.databases.mongodb.databases import ADMIN, Databases, privileges_of
+from ycsbpy.databases.mongodb.native import MongoPath, is_plain_name
+from ycsbpy.databases.mongodb.scenario_sessions import CommandCalls, MongoSessions
+from ycsbpy.databases.mongodb.scenario_tables import MongoTables
+from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
+from ycsbpy.databases.mongodb.unused_settings import unused_settings
+from ycsbpy.databases.mongodb.waits import mongodb_sampler
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+
+    from pymongo.asynchronous.client_session import AsyncClientSession
+    from pymongo.asynchronous.database import AsyncDatabase
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.ops import Operation, Row
+
+__all__ = ["MongoDriver"]
+
+_BAD_NAME = Result(
+    Outcome.FAILED,
+    error="bad_name",
+    detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
+)
+_AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
+_COMMAND_RECORDS = 100_000
+_GOODBYE_S = 1.0
+_LAYOUT_S = 2.0
+_STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
+
+
+class MongoDriver(Driver):
+    name = "mongodb"
+    properties = PROPERTIES
+    _ycsbpy_capabilities = Capabilities(
+        batches=True,
+        has_server=True,
+        skips_equal_writes=True,
+        data_limits=DataLimits(any_bytes=False, record_bytes=checks.COMMAND_BYTES),
+        address=lambda driver: driver.connector.address,
+        check_job=lambda driver, intent: driver.check_job(intent),
+        check_server=lambda driver, intent: driver.check_server(intent),
+        finish_cancelling=lambda driver: driver.connector.cancellations.finish(),
+        watcher=lambda driver: ServerWatcher(driver.reading, driver.ping),
+        native=lambda driver: MongoPath(driver.config, driver.connector, driver.databases),
+        scenario_calls=frozenset({"command"}),
+        own_tables=lambda driver: MongoTables(driver.catalog(), driver.databases.home_of(driver.config.text("table"))),
+    )
+
+    def __init__(self, config: Config) -> None:
+        self.config = config
+        self.connector = MongoConnector(config)
+        self._client = self.connector.client
+        self.databases = Databases(config, self._client)
+        self._table = config.text("table")
+        try:
+            self.databases.usual.as_workload.get_collection(self._table)
+        except InvalidName as error:
+            raise config.error("table", one_line(error)) from None
+        if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
+            raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
+        self._sessions = Pool(self.connector)
+        self._calls = Calls(config.number("mongodb.timeout"), refusal)
+        self._fields = Fields(config)
+        self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
+        self._own_tables: Sequence[str] = ()
+        self._layout = ""
+        self._commands = CommandCalls(self._sessions, self._calls.seconds, self.expect_clients)
+        self._write_concern = _option("writeConcern", self._client.write_concern.document)
+        self._version = "unknown"
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(config)
+
+    async def open(self) -> None:
+        self._version = (await self._ask({"buildInfo": 1}))["version"]
+        if self.databases.must_search:
+            await self._calls.ask(self._sessions, lambda _: self.databases.search_admin())
+
+    def check_job(self, intent: Intent) -> None:
+        checks.check_record_size(intent)
+        for transaction in intent.transactions:
+            if isinstance(transaction, str):
+                checks.check_isolation(transaction)
+        for remark in filter(None, [self.databases.unused_database(), *unused_settings(self.config, self.connector)]):
+            intent.warn(remark)
+
+    async def check_server(self, intent: Intent) -> None:
+        self._table = table = intent.table
+        database = self.databases.home_of(table).name
+        if remark := self.databases.why_in_admin(table):
+            intent.warn(remark)
+        if intent.is_scenario:  # only its commands tell what it needs
+            self._commands.resumes_load, self._own_tables = intent.resumes, intent.own_tables
+            if intent.loads:
+                await self._check_writes(intent, database)
+            return
+        if privileges := privileges_of(await self._ask_if_known({"connectionStatus": 1, "showPrivileges": True})):
+            checks.check_privileges(intent, database, privileges, self.databases.unused_database())
+        else:
+            await self._catalog.check_access(table)
+        if intent.writes:
+            await self._check_writes(intent, database)
+        if intent.drops:
+            self._catalog.plan_reload(table)
+
+    async def _check_writes(self, intent: Intent, database: str) -> None:
+        ask, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
+        collections = [] if intent.is_scenario else await self._catalog.listed(intent.table)  # its kinds are the user's
+        checks.check_writable(await ask(ADMIN, {"isMaster": 1}), copies, collections)
+        if checks.waits_for_others(copies):
+            checks.check_write_concern(copies, await ask(database, checks.empty_write(intent.table, copies)))
+        checks.check_room(intent, await self._catalog.layout(intent.table))
+
+    async def ping(self) -> None:
+        await self._client.admin.command("ping", read_preference=self._client.read_preference)
+
+    async def reading(self) -> Reading:
+        """The server's settings and counters."""
+        with suppress(ClusterError, TimeoutError):  # a lock or a dead shard must not cost the counters
+            async with asyncio.timeout(_LAYOUT_S):
+                self._layout = await self._layout_text()
+        ask = partial(self._catalog.command_if_allowed, ADMIN)
+        concern, database = self._client.write_concern.document, self.databases.home_of(self._table).name
+        reading = await read_mongodb(ask, self.connector.address, concern, database, self._layout)
+        return replace(reading, sampler=mongodb_sampler(self._client, reading.setup))
+
+    async def _layout_text(self) -> str:
+        if not self._own_tables:
+            return str(await self._catalog.layout(self._table))
+        layouts = {name: await self._catalog.layout(name) for name in self._own_tables}
+        return printable(", ".join(f"{name} ({layout})" for name, layout in layouts.items() if str(layout)), 400)
+
+    async def _ask(self, command: Document) -> Document:
+        return await self._calls.ask(self._sessions, self._read_command, self._table, command)
+
+    async def _ask_if_known(self, command: Document) -> Document:
+        """The answer to a command; empty if the server refuses it. Other makers' servers lack some commands, and the
+        checks do without them."""
+        try:
+            return await self._ask(command)
+        except ClusterError as error:
+            if not isinstance(error.__cause__, OperationFailure):
+                raise
+            return {}
+
+    async def expect_clients(self, count: int) -> None:
+        await self._sessions.fill(count)
+        pings = (
+            self._calls.run(self._sessions, READS, self._read_command, self._table, {"ping": 1}) for _ in range(count)
+        )
+        await asyncio.gather(*pings)  # all at once, so PyMongo makes a socket for each
+
+    async def close(self) -> None:
+        self._calls.close()
+        self._commands.close()
+        self._sessions.close()
+        await self.connector.cancellations.finish()
+        with pymongo.timeout(_GOODBYE_S):  # PyMongo would wait for a dead server, to end its sessions
+            await self._client.close()
+
+    def describe(self) -> Mapping[str, str]:
+        return {
+            "client": f"PyMongo {pymongo.version}",
+            "server": f"MongoDB {self._version}",
+            "address": self.connector.address,
+            "connections": "one for each client",
+        }
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
+        """The sessions of scenarios."""
+        return MongoSessions(self._commands, self.databases.home_of(table))
+
+    def catalog(self) -> MongoCatalog:
+        return self._catalog
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        if (name := _record_id(key)) is None:
+            return _BAD_NAME
+        command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True}
+        if concern := self._source(table).read_concern.document:
+            command["readConcern"] = concern
+        if fields:
+            command["projection"] = dict.fromkeys(fields, 1)
+        answer = await self._calls.run(self._sessions, READS, self._read_command, table, command)
+        if isinstance(answer, Result):
+            return answer
+        documents = answer["cursor"]["firstBatch"]
+        return self._fields.result(fields_of(documents[0]), fields) if documents else MISSING
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        if (name := _record_id(start_key)) is None:
+            return _BAD_NAME
+        if count <= 0:  # MongoDB would take it for no limit
+            return Result(Outcome.OK, rows=[])
+        documents = await self._find(table, {"$gte": name}, fields, count, sort=[("_id", 1)])
+        if isinstance(documents, Result):
+            return documents
+        rows = []
+        for document in documents:
+            if (found := fields_of(document)) is None:
+                return NO_RECORD
+            rows.append(self._fields.row(found, fields))
+        return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        if (name := _record_id(key, values)) is None:
+            return _BAD_NAME
+        return (await self._insert(table, {name: values}))[name]
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        if (name := _record_id(key, values)) is None:
+            return _BAD_NAME
+        return (await self._update(table, {name: values}))[name]
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        if (name := _record_id(key)) is None:
+            return _BAD_NAME
+        return (await self._delete(table, {name: {}}))[name]
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        if len(rows) == 1:
+            return [await self.read(table, rows[0].key, rows[0].fields)]
+        names = [_record_id(row.key) for row in rows]
+        wanted = None
+        if all(row.fields for row in rows):
+            wanted = list(dict.fromkeys(field for row in rows for field in row.fields or ()))
+        distinct = [name for name in dict.fromkeys(names) if name is not None]
+        documents = await self._find(table, {"$in": distinct}, wanted, len(distinct))
+        if isinstance(documents, Result):
+            return [documents] * len(rows)
+        found = {document["_id"]: fields_of(document) for document in documents}
+        results = []
+        for name, row in zip(names, rows, strict=True):
+            absent = _BAD_NAME if name is None else MISSING
+            results.append(self._fields.result(found[name], row.fields) if name in found else absent)
+        return results
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _batch(self._insert, table, rows)
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _batch(self._update, table, rows, merges=True)
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _batch(self._delete, table, rows)
+
+    async def _insert(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        """A plain insert, as in go-ycsb. Records that exist are replaced by a second command."""
+        results, _ = await self._write("insert", table, {name: {"_id": name, **row} for name, row in rows.items()})
+        existing = [name for name, result in results.items() if result.error == "duplicate_key"]
+        if existing:
+            statements = {name: {"q": {"_id": name}, "u": rows[name], "upsert": True} for name in existing}
+            of_replacements, _ = await self._write("update", table, statements)
+            results |= of_replacements
+        return results
+
+    async def _update(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        statements = {name: {"q": {"_id": name}, "u": {"$set": row}} for name, row in rows.items()}
+        results, matched = await self._write("update", table, statements)
+        accepted = [name for name, result in results.items() if result is DONE]
+        if matched >= len(accepted):
+            return results
+        if not matched:
+            return results | dict.fromkeys(accepted, MISSING)
+        # The server only counts the records that it has found.
+        with reading_the_leader():
+            documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
+        if isinstance(documents, Result) or len(documents) != matched:
+            return results | dict.fromkeys(accepted, _AMBIGUOUS)
+        return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, MISSING)
+
+    async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
+        """The server says only how many records were missing. As in SQL, they are taken to be the first ones."""
+        results, deleted = await self._write("delete", table, {name: {"q": {"_id": name}, "limit": 1} for name in rows})
+        accepted = [name for name, result in results.items() if result is DONE]
+        return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], MISSING)
+
+    async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
+        """Send one command. Return the result of each statement, and how many records the command has found."""
+        command = {kind: table, _STATEMENTS[kind]: list(statements.values()), "ordered": False, **self._write_concern}
+        answer = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
+        if isinstance(answer, Result):
+            return dict.fromkeys(statements, answer), 0
+        result = DONE
+        if "writeConcernError" in answer:  # the primary has the write, but can still lose it
+            result = failure(answer["writeConcernError"])._replace(outcome=Outcome.UNKNOWN)
+        results = dict.fromkeys(statements, result)
+        if "writeErrors" in answer:
+            names = list(statements)
+            results |= {names[error["index"]]: failure(error) for error in answer["writeErrors"]}
+        return results, answer["n"]
+
+    async def _find(
+        self, table: str, condition: Document, fields: Sequence[str] | None, count: int, **options: Any
+    ) -> list[Document] | Result:
+        def find(session: AsyncClientSession) -> Awaitable[list[Document]]:
+            collection, projection = self._source(table)[table], list(fields) if fields else None
+            query = {"_id": condition}
+            return collection.find(
+                query, projection, limit=count, batch_size=count, session=session, **options
+            ).to_list()
+
+        return await self._calls.run(self._sessions, READS, find)
+
+    def _source(self, table: str) -> AsyncDatabase[Document]:
+        """The table's database, with the read preference and the read concern that the current read needs."""
+        home = self.databases.home_of(table)
+        return home.on_primary if reads_the_leader() else home.as_workload
+
+    def _read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
+        database = self._source(table)
+        return database.command(command, read_preference=database.read_preference, session=session)
+
+    def _write_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
+        return self.databases.home_of(table).as_workload.command(command, session=session)
+
+
+async def _batch(
+    write: Callable[[str, Mapping[str, Row]], Awaitable[dict[str, Result]]],
+    table: str,
+    rows: Sequence[Operation],
+    *,
+    merges: bool = False,
+) -> list[Result]:
+    """Write each key once, because the statements of a command have no order."""
+    names, changes = [_record_id(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
+    for name, row in zip(names, rows, strict=True):
+        if name is not None:
+            earlier = changes.get(name, {}) if merges else {}
+            changes[name] = {**earlier, **(row.values or {})}
+    results: dict[str, Result] = {}
+    for part in _split_batch(changes):
+        results |= await write(table, part)
+    return [_BAD_NAME if name is None else results[name] for name in names]
+
+
+def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
+    """Divide a batch that is too large for one command."""
+    part, size = dict[str, "Row"](), 0
+    for name, row in rows.items():
+        more = checks.statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
+        if part and (size + more > checks.COMMAND_BYTES or len(part) == _COMMAND_RECORDS):
+            yield part
+            part, size = {}, 0
+        part[name] = row
+        size += more
+    if part:
+        yield part
+
+
+def _option(name: str, value: Document) -> Document:
+    return {name: value} if value else {}
+
+
+def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:
+    """The ``_id`` of a record; ``None`` if MongoDB cannot store its key, or would interpret the name of a field."""
+    if not all(map(is_plain_name, fields)):
+        return None
+    try:
+        return key.decode()
+    except UnicodeDecodeError:
+        return None

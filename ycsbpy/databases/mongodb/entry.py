@@ -1,0 +1,38 @@
+"""MongoDB's names and URLs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+
+if TYPE_CHECKING:
+    from ycsbpy.config.database_url import DatabaseUrl
+
+__all__ = ["MONGODB"]
+
+
+def _read_url(url: DatabaseUrl) -> dict[str, str]:
+    """PyMongo reads the hosts and the options."""
+    if url.db in ("", "admin"):  # admin only serves the login
+        return {"url": url.text}
+    return {"url": url.text, "db": url.db}
+
+
+MONGODB = ServerEntry(
+    name="mongodb",
+    title="MongoDB",
+    driver="ycsbpy.databases.mongodb.driver:MongoDriver",
+    libraries=("pymongo",),
+    extra=("pymongo>=4.13", "scramp>=1.4.5"),
+    url=UrlForm(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_read_url),
+    other_names=("mongo", "mongodb-async", "documentdb", "ferretdb"),
+    other_properties={
+        "writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",
+        "readpreference": "write it into the URL, as in mongodb://HOST/DATABASE?readPreference=secondary",
+        "host": "write mongodb.url=mongodb://HOST:PORT",
+        "port": "write mongodb.url=mongodb://HOST:PORT",
+        "maxconnections": "leave it out, because each client has a connection",
+        "upsert": "leave it out, because an insert always replaces its record",
+    },
+)

@@ -1,0 +1,92 @@
+"""Reads what the owner of a collection has made of it: its shards, indexes and options."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.mongodb.databases import documents_of
+from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.databases.mongodb.sessions import Document
+
+    Ask = Callable[[str, Document], Awaitable[Document]]
+    """Runs a command in a database of the primary. The answer is empty if the server refuses it."""
+
+__all__ = ["Layout", "read_layout"]
+
+_NOT_SHARDED = "not sharded, so one shard gets all operations"
+_OPTIONS = {"validator": "a validator", "clusteredIndex": "clustered", "collation": "a collation", "viewOn": "a view"}
+_DETAILS = ("size", "max", "validationLevel", "validationAction", "pipeline")
+"""These options only belong to others."""
+
+
+@dataclass(frozen=True, slots=True)
+class Layout:
+    """How a collection is set up, for the result and for what a drop would lose.
+
+    ``indexes`` are the names of those besides ``_id``. ``placement`` says where the records are, if a router leads
+    to them."""
+
+    options: Document = field(default_factory=dict)
+    indexes: tuple[str, ...] = ()
+    placement: str = ""
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether a load would create the same collection again."""
+        return not self.options and not self.indexes and self.placement in ("", _NOT_SHARDED)
+
+    @property
+    def cap(self) -> str:
+        """``capped at 4,096 bytes and 10 records``; empty if the collection may grow."""
+        if not self.options.get("capped"):
+            return ""
+        cap = f"capped at {counted(int(self.options.get('size', 0)), 'byte')}"
+        return f"{cap} and {counted(int(self.options['max']), 'record')}" if self.options.get("max") else cap
+
+    def __str__(self) -> str:
+        parts = [self.placement, self.cap]
+        if self.indexes:
+            parts.append(f"{'index' if len(self.indexes) == 1 else 'indexes'} {', '.join(self.indexes)}")
+        named = (name for name in self.options if name not in ("capped", *_DETAILS))
+        parts += [_OPTIONS.get(name, f"the option {name}") for name in named]
+        return printable("; ".join(filter(None, parts)), 300)
+
+
+async def read_layout(ask: Ask, database: str, table: str) -> Layout:
+    """The layout of a collection, as far as the user may read it. One that does not exist is plain."""
+    listed = await ask(database, {"listCollections": 1, "filter": {"name": table}})
+    collections = documents_of(listed)
+    if listed and not collections:
+        return Layout()
+    placement = await _placement(ask, database, table) if is_router(await ask("admin", {"isMaster": 1})) else ""
+    indexes = documents_of(await ask(database, {"listIndexes": table}))
+    of_id = [{"_id": 1}, {"_id": "hashed"}] if placement.startswith("sharded") else [{"_id": 1}]
+    return Layout(
+        options=collections[0].get("options", {}) if collections else {},
+        indexes=tuple(index["name"] for index in indexes if dict(index["key"]) not in of_id),
+        placement=placement,
+    )
+
+
+async def _placement(ask: Ask, database: str, table: str) -> str:
+    """Say on which shards a collection is. The role ``readWrite`` may ask whether a collection is sharded, but not by
+    which key."""
+    statistics = await ask(database, {"collStats": table})
+    entries = documents_of(await ask("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}}))
+    entry = entries[0] if entries else {}
+    if entry.get("unsplittable"):
+        return "not sharded, but placed on one shard, which gets all operations"
+    if "sharded" not in statistics and not entry:
+        return "behind a router that does not say whether it is sharded"
+    if not statistics.get("sharded", True):
+        return _NOT_SHARDED
+    key = [f"a hashed {name}" if kind == "hashed" else name for name, kind in entry.get("key", {}).items()]
+    text = f"sharded by {' and '.join(key)}" if key else "sharded"
+    return f"{text}, on {counted(len(statistics['shards']), 'shard')}" if "shards" in statistics else text

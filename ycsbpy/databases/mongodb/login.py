@@ -1,0 +1,96 @@
+"""The first commands on a connection of the native engine: the greeting, and a login with SCRAM."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import platform
+import struct
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import bson
+
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.server_entry import install_command
+from ycsbpy.version import __version__
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.mongodb.sessions import Document
+
+__all__ = ["MECHANISMS", "User", "greet", "log_in"]
+
+MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
+_OP_MSG = 2013
+_AUTHENTICATION_FAILED = 18
+_HEAD = struct.Struct("<iiiiIB")
+"""The length, the number, that of the request, the kind, the flags, and the kind of the first section."""
+
+
+class User(NamedTuple):
+    """Who logs in, and how. An empty ``mechanism`` means the best one that the user has."""
+
+    name: str
+    password: str
+    database: str
+    mechanism: str
+
+
+async def greet(wire: Wire, user: User | None, application: str) -> Document:
+    """Return what the server says about itself."""
+    client: Document = {"driver": {"name": "ycsbpy", "version": __version__}, "os": {"type": platform.system()}}
+    if application:
+        client["application"] = {"name": application}
+    hello: Document = {"isMaster": 1, "client": client}
+    if user is not None:
+        hello["saslSupportedMechs"] = f"{user.database}.{user.name}"
+    return await _command(wire, "admin", hello)
+
+
+async def log_in(wire: Wire, user: User, hello: Document) -> None:
+    """Log in with SCRAM. PyMongo has logged in with this user. So if the server refuses it here, the phase can still
+    run in Python."""
+    try:
+        from scramp import ScramClient, ScramException
+    except ImportError:
+        raise NeedsPythonError(
+            f"this login needs the package scramp; install with: {install_command('scramp')}"
+        ) from None
+    mechanism, password = user.mechanism, user.password
+    if not mechanism:
+        mechanism = _SHA_256 if _SHA_256 in hello.get("saslSupportedMechs", ()) else _SHA_1
+    if mechanism == _SHA_1:
+        password = hashlib.md5(f"{user.name}:mongo:{password}".encode(), usedforsecurity=False).hexdigest()
+    try:
+        await _converse(wire, user, ScramClient([mechanism], user.name, password))
+    except (ScramException, PermissionError) as error:
+        raise NeedsPythonError(f"the engine cannot log in: {one_line(error)}") from None
+
+
+async def _converse(wire: Wire, user: User, scram: Any) -> None:
+    start = {"saslStart": 1, "mechanism": scram.mechanism_name, "options": {"skipEmptyExchange": True}}
+    answer = await _command(wire, user.database, {**start, "payload": scram.get_client_first().encode()})
+    scram.set_server_first(answer["payload"].decode())
+    proof = await asyncio.to_thread(scram.get_client_final)  # it takes milliseconds
+    further = {"saslContinue": 1, "conversationId": answer["conversationId"]}
+    answer = await _command(wire, user.database, {**further, "payload": proof.encode()})
+    scram.set_server_final(answer["payload"].decode())
+    if not answer["done"]:  # before MongoDB 4.4
+        answer = await _command(wire, user.database, {**further, "payload": b""})
+    if not answer["done"]:
+        raise ConnectionError("the login does not end")
+
+
+async def _command(wire: Wire, database: str, command: Document) -> Document:
+    body = bson.encode({**command, "$db": database})
+    await wire.send(_HEAD.pack(_HEAD.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
+    length, _, *rest = _HEAD.unpack(await wire.receive(_HEAD.size))
+    if rest != [1, _OP_MSG, 0, 0]:
+        raise ConnectionError("it speaks another protocol")
+    answer: Document = bson.decode(await wire.receive(length - _HEAD.size))
+    if answer.get("code") == _AUTHENTICATION_FAILED:
+        raise PermissionError(answer.get("errmsg"))
+    if not answer.get("ok"):
+        raise ConnectionError(answer.get("errmsg", "it refuses the login"))
+    return answer

@@ -1,0 +1,69 @@
+"""Collects the inserts of a block of a scenario's load, so that one command writes many records."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from bson import encode
+from bson.errors import BSONError
+from bson.raw_bson import RawBSONDocument
+
+if TYPE_CHECKING:
+    from bson import CodecOptions
+
+    from ycsbpy.databases.mongodb.scenario_commands import Command
+
+__all__ = ["MergedInsert", "MergedInserts"]
+
+_MOST_BYTES, _MOST_DOCUMENTS = 8 * 2**20, 50_000
+"""Half of what a command can have."""
+
+
+@dataclass(frozen=True, slots=True)
+class MergedInsert:
+    """The inserts of one line of the scenario into one collection. An error must name that line."""
+
+    first: Command
+    line: tuple[str, int]
+    documents: list[RawBSONDocument] = field(default_factory=list)
+
+    @property
+    def command(self) -> Command:
+        return self.first._replace(document={**self.first.document, "documents": self.documents})
+
+
+class MergedInserts:
+    """The inserts that wait to be sent together. The documents are encoded at once, because the scenario may change
+    them after its call."""
+
+    def __init__(self, codec: CodecOptions[Any]) -> None:
+        self._codec = codec
+        self._inserts: dict[object, MergedInsert] = {}
+        self._bytes = self._count = 0
+
+    def add(self, command: Command, line: tuple[str, int]) -> bool:
+        """Keep an insert for later. Returns ``False`` for any other command, for an insert with options or with a
+        mistake, and if there is no room for it."""
+        if command.name != "insert" or command.document.keys() != {"insert", "documents"}:
+            return False
+        collection, documents = command.document["insert"], command.document["documents"]
+        if not (isinstance(collection, str) and isinstance(documents, list) and documents):
+            return False
+        try:
+            encoded = [encode(one, codec_options=self._codec) for one in documents if isinstance(one, Mapping)]
+        except (BSONError, OverflowError, TypeError, ValueError):
+            return False
+        size, count = self._bytes + sum(map(len, encoded)), self._count + len(encoded)
+        if len(encoded) < len(documents) or size > _MOST_BYTES or count > _MOST_DOCUMENTS:
+            return False
+        self._bytes, self._count = size, count
+        insert = self._inserts.setdefault((command.database, collection, line), MergedInsert(command, line))
+        insert.documents.extend(RawBSONDocument(one) for one in encoded)
+        return True
+
+    def take_all(self) -> list[MergedInsert]:
+        inserts, self._inserts = list(self._inserts.values()), {}
+        self._bytes = self._count = 0
+        return inserts

@@ -1,0 +1,174 @@
+"""MongoDB's way into the native engine, whose codec is ``ext/servers/mongodb/``. PyMongo still watches which server is
+the primary."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from uuid import uuid4
+
+import bson
+from bson import Binary
+from pymongo import ReadPreference
+from pymongo.errors import PyMongoError
+from pymongo.uri_parser import parse_uri
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.tls import check_of, tls_context
+from ycsbpy.databases.mongodb.login import MECHANISMS, User, greet, log_in
+from ycsbpy.databases.mongodb.sessions import LATEST, NOT_PRIMARY, failure, reason_of
+from ycsbpy.drivers.native_path import NeedsPythonError, RecordForm
+from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Mapping, Sequence
+    from ssl import SSLContext
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.tls import TlsContext
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.mongodb.databases import Databases
+    from ycsbpy.databases.mongodb.sessions import Document, MongoConnector
+    from ycsbpy.drivers.native_path import NativeWork
+
+__all__ = ["MongoPath", "is_plain_name"]
+
+_ANY_VALUE = re.compile(
+    "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
+    "|maxConnecting|maxIdleTimeMS|maxPoolSize|minPoolSize|readConcernLevel|replicaSet|retryReads|retryWrites"
+    "|serverMonitoringMode|serverSelectionTimeoutMS|srv.*|ssl|tls|tlsAllowInvalid.*|tlsCAFile|tlsCertificateKeyFile"
+    "|tlsDisableOCSPEndpointCheck|tlsInsecure|uuidRepresentation|w|waitQueue.*|wTimeoutMS",
+    re.IGNORECASE,
+)
+"""The options of a URL that the engine honours, or that change no command."""
+_VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
+_WIRE_VERSION_OF_4_2 = 8
+
+
+def is_plain_name(field: str) -> bool:
+    """Whether MongoDB takes the name of a field as it is, and does not interpret it."""
+    return field != "_id" and "." not in field and not field.startswith("$")
+
+
+class MongoPath(ServerPath):
+    codec = "mongodb"
+    longest_message = 48_000_000
+    wrong_server = frozenset(NOT_PRIMARY.values())
+
+    def __init__(self, config: Config, connector: MongoConnector, databases: Databases) -> None:
+        self.place, self.seconds = connector.place, config.number("mongodb.timeout")
+        self._config, self._connector, self._client = config, connector, connector.client
+        self._databases = databases
+        self._read_concern = LATEST if reads_the_leader() else connector.client.read_concern
+        self._given = {name.lower(): value for name, value in connector.options.items()}
+        self._tls: TlsContext | None = None
+        self._user: User | None = None
+        self._application = ""
+
+    def obstacle(self, work: NativeWork) -> str:
+        for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
+            name, _, value = option.partition("=")
+            if name.lower() in _VALUES:
+                if value not in _VALUES[name.lower()]:
+                    return f"the engine does not have {printable(option)} of mongodb.url"
+            elif not _ANY_VALUE.fullmatch(name):
+                return f"the engine does not have the option {printable(name)} of mongodb.url"
+        return super().obstacle(work)
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=field_names(self._config), is_plain_name=is_plain_name)
+
+    async def prepare(self) -> None:
+        url = self._config.text("mongodb.url")
+        parts = await asyncio.to_thread(parse_uri, url if "://" in url else f"mongodb://{url}")  # it may ask the DNS
+        options = {name.lower(): value for name, value in parts["options"].items()}
+        options = {"username": parts["username"], "password": parts["password"], **options, **self._given}
+        if options.get("loadbalanced"):
+            raise NeedsPythonError("the engine does not work behind MongoDB's load balancer")
+        self._application = options.get("appname") or ""
+        if options["username"]:
+            database = options.get("authsource") or parts["database"] or "admin"
+            self._user = User(options["username"], options["password"], database, options.get("authmechanism", ""))
+        if (of_pymongo := self._connector.pymongo_tls()) is not None:
+            self._tls = self._tls_context(of_pymongo, options)
+
+    def _tls_context(self, of_pymongo: SSLContext, options: Mapping[str, Any]) -> TlsContext:
+        """The engine checks as much of the server's certificate as PyMongo does."""
+        config, ca = self._config, "mongodb.tls_ca_file"
+        if options.get("tlscafile"):
+            config = config.with_value(ca, options["tlscafile"], "mongodb.url")
+        context = tls_context(config, ca=ca, check=check_of(of_pymongo))
+        if both := options.get("tlscertificatekeyfile"):
+            context.files = {**context.files, "cert": Path(both), "key": Path(both)}
+        return context
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        servers = await self._servers()
+        host, port = servers[number % len(servers)]
+        await wire.connect(host if host.endswith(".sock") else (host, port))
+        if self._tls is not None:
+            await wire.start_tls(self._tls, host)
+        hello = await greet(wire, self._user, self._application)
+        if hello.get("maxWireVersion", 0) < _WIRE_VERSION_OF_4_2:
+            raise NeedsPythonError("the engine needs MongoDB 4.2 or newer")
+        reading: Document = {}
+        if self._read_concern.document:
+            reading["readConcern"] = self._read_concern.document
+        if self._is_direct() and "setName" in hello:
+            reading["$readPreference"] = ReadPreference.PRIMARY_PREFERRED.document
+        elif not hello.get("ismaster"):
+            raise ConnectionError(f"{host}:{port} is no longer the primary")
+        if self._user is not None:
+            await log_in(wire, self._user, hello)
+        writing: Document = {}
+        if self._client.write_concern.document:
+            writing["writeConcern"] = self._client.write_concern.document
+        session = {"id": Binary.from_uuid(uuid4())} if "logicalSessionTimeoutMinutes" in hello else None
+        wire.cancel_call = partial(self._cancel_call, session)
+        options = (reading, writing, {"lsid": session} if session else {})
+        return self.table, self._databases.home_of(self.table).name, *map(_elements, options)
+
+    def _cancel_call(self, session: Document | None, kept: socket.socket | None) -> None:
+        if kept is not None:
+            kept.close()
+        self._connector.kill(session)
+
+    def _is_direct(self) -> bool:
+        """Whether the URL names one server, whatever its role."""
+        return self._client.topology_description.topology_type_name == "Single"
+
+    async def _servers(self) -> list[tuple[str, Any]]:
+        """The primary, or the routers of a sharded cluster."""
+        while True:
+            known = self._client.topology_description.server_descriptions()
+            if found := [address for address, server in known.items() if server.is_writable or self._is_direct()]:
+                return sorted(found)
+            try:
+                await self._client.admin.command("ping")  # it waits for a primary
+            except PyMongoError as error:
+                raise ConnectionError(reason_of(error)) from None
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        """The codec joins the kind of the error, its number and its name."""
+        kind, number, name = code.split(" ", 2)
+        error: Document = {"code": int(number), "errmsg": message}
+        if name:
+            error["codeName"] = name
+        result = failure(error)
+        return result._replace(outcome=Outcome.UNKNOWN) if kind == "concern" else result
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        raise ValueError(f"the codec has no question about {topic}")
+
+
+def _elements(document: Document) -> bytes:
+    """The document without its length and its end."""
+    return bson.encode(document)[4:-1]

@@ -1,0 +1,31 @@
+"""Which commands of a scenario's load change nothing when ``--resume`` sends them a second time."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from ycsbpy.databases.mongodb.scenario_commands import Effect, command_of
+
+__all__ = ["can_repeat"]
+
+_SETTING = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet", "$min", "$max"})
+
+
+def can_repeat(time_series: Collection[str], arguments: Any) -> bool:
+    """Judge the arguments of ``db.command``. A continued load leaves out the documents whose ``_id`` exists, but in the
+    collections of a ``time_series``, an ``_id`` is not unique."""
+    command = command_of(arguments)
+    document = command.document
+    if command.effect is Effect.READS or command.name == "createIndexes":
+        return True
+    if document[command.name] in time_series:
+        return False
+    if command.name == "insert":
+        return all("_id" in one for one in document.get("documents", ()))
+    return command.name == "update" and all(_only_sets(one.get("u")) for one in document.get("updates", ()))
+
+
+def _only_sets(update: object) -> bool:
+    """Whether an update replaces its document, or gives fields values that do not depend on their old ones."""
+    return isinstance(update, Mapping) and all(name in _SETTING for name in update if name.startswith("$"))

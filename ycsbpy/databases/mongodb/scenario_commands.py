@@ -1,0 +1,184 @@
+"""What ycsbpy knows about the command documents of a scenario: their effects, their names in reports, and what their
+errors prove."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.mongodb.sessions import NOT_PRIMARY, failure
+from ycsbpy.drivers.access import WRITE_CONFLICT
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.errors import UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.databases.mongodb.sessions import Document
+
+__all__ = ["Command", "Effect", "command_of", "error_in_answer", "error_of"]
+
+
+class Effect(Enum):
+    READS = auto()
+    WRITES = auto()
+    UNKNOWN = auto()
+
+
+_WITH_CURSOR = frozenset({"find", "aggregate", "listCollections", "listIndexes"})
+_WITH_READ_CONCERN = frozenset({"find", "aggregate", "count", "distinct"})
+_READING = (*_WITH_CURSOR, *_WITH_READ_CONCERN, "explain", "ping", "hello", "buildInfo", "collStats", "dbStats")
+_WRITING = (
+    *("insert", "update", "delete", "findAndModify", "findandmodify"),
+    *("create", "createIndexes", "collMod", "renameCollection", "drop", "dropIndexes", "dropDatabase"),
+)
+_EFFECTS = dict.fromkeys(_READING, Effect.READS) | dict.fromkeys(_WRITING, Effect.WRITES)
+
+_OWN_CURSORS, _OWN_TRANSACTIONS = "each answer has all documents of its cursor", "write transaction=True instead"
+_REFUSED_COMMANDS = {
+    **dict.fromkeys(("getMore", "killCursors"), _OWN_CURSORS),
+    **dict.fromkeys(("commitTransaction", "abortTransaction"), _OWN_TRANSACTIONS),
+    **dict.fromkeys(("authenticate", "saslStart", "logout"), "later operations get the same connection"),
+    "bulkWrite": "write insert, update or delete, which take several statements too",
+}
+_REFUSED_FIELDS = {
+    **dict.fromkeys(("lsid", "txnNumber", "startTransaction", "autocommit"), _OWN_TRANSACTIONS),
+    "tailable": "its cursor would never end",
+    "$readPreference": "write readPreference in mongodb.url",
+}
+
+_CONFLICTS = {24: "LockTimeout", 112: "WriteConflict", 239: "MigrationConflict", 246: "SnapshotUnavailable"}
+_OF_THE_MOMENT = NOT_PRIMARY | {
+    1: "InternalError",
+    6: "HostUnreachable",
+    7: "HostNotFound",
+    43: "CursorNotFound",
+    50: "MaxTimeMSExpired",
+    89: "NetworkTimeout",
+    133: "FailedToSatisfyReadPreference",
+    251: "NoSuchTransaction",
+    262: "ExceededTimeLimit",
+    290: "TransactionExceededLifetimeLimitSeconds",
+    9001: "SocketException",
+    11601: "Interrupted",
+    14031: "OutOfDiskSpace",
+}
+"""These errors are no mistakes in the command."""
+_NOT_UNDERSTOOD = {
+    9: "FailedToParse",
+    13: "Unauthorized",
+    26: "NamespaceNotFound",
+    40: "ConflictingUpdateOperators",
+    48: "NamespaceExists",
+    59: "CommandNotFound",
+    72: "InvalidOptions",
+    85: "IndexOptionsConflict",
+    86: "IndexKeySpecsConflict",
+    40324: "an unknown stage",
+    40414: "IDLFailedToParse",
+    40415: "IDLUnknownField",
+}
+"""The server sends these before it has changed the first document."""
+
+
+class Command(NamedTuple):
+    """A scenario's command, after its checks."""
+
+    name: str
+    document: Document
+    """A copy without ``$db``, which may be changed."""
+    database: str
+    """Empty for that of ``mongodb.db``."""
+    effect: Effect
+
+    @property
+    def has_cursor(self) -> bool:
+        """Whether it returns documents. A pipeline that writes does not, and its whole answer must be judged."""
+        return self.name in _WITH_CURSOR and self.effect is Effect.READS and not self.document.get("explain")
+
+    @property
+    def takes_read_concern(self) -> bool:
+        return self.name in _WITH_READ_CONCERN
+
+    @property
+    def changes_many(self) -> bool:
+        """Whether an error can come after it has changed some documents, which the server then does not count."""
+        if self.name == "update":
+            return any(statement.get("multi") for statement in _documents_in(self.document, "updates"))
+        if self.name == "delete":
+            return any(not statement.get("limit") for statement in _documents_in(self.document, "deletes"))
+        return self.name == "aggregate" or self.effect is Effect.UNKNOWN
+
+    @property
+    def text(self) -> str:
+        """Its name in a report, such as ``find account by _id``. It has none of the values."""
+        document, subject = self.document, self.document[self.name]
+        text = f"{self.name} {subject}" if isinstance(subject, str) else self.name
+        if stages := [str(name) for stage in _documents_in(document, "pipeline") for name in stage]:
+            return f"{text}: {', '.join(stages)}"
+        statements = _documents_in(document, "updates") or _documents_in(document, "deletes")
+        condition = statements[0].get("q") if statements else document.get("filter") or document.get("query")
+        return f"{text} by {', '.join(map(str, condition))}" if condition and isinstance(condition, Mapping) else text
+
+
+def command_of(words: Sequence[object]) -> Command:
+    """Check the arguments of ``db.command``. Raises ``UsageError``."""
+    if len(words) != 1 or not isinstance(words[0], Mapping) or not isinstance(next(iter(words[0]), None), str):
+        raise UsageError('on MongoDB, db.command takes one document, such as {"find": "account", "filter": {"_id": 1}}')
+    document = dict(words[0])
+    database = document.pop("$db", "")
+    name = next(iter(document), "")
+    if not name or not isinstance(database, str):
+        raise UsageError("db.command: the document must begin with the command, and $db must be a name")
+    if name in _REFUSED_COMMANDS:
+        raise UsageError(f"db.command cannot send {name}: {_REFUSED_COMMANDS[name]}")
+    for field in document.keys() & _REFUSED_FIELDS.keys():
+        raise UsageError(f"db.command cannot send {printable(field)}: {_REFUSED_FIELDS[field]}")
+    if isinstance(concern := document.get("writeConcern"), Mapping) and concern.get("w") == 0:
+        raise UsageError("db.command: with w=0, nobody knows whether a write was done; use w=1")
+    effect = _EFFECTS.get(name, Effect.UNKNOWN)
+    if name == "aggregate":
+        if not document.get("explain"):
+            document.setdefault("cursor", {})
+        stages = {key for stage in _documents_in(document, "pipeline") for key in stage}
+        if "$changeStream" in stages:
+            raise UsageError("db.command cannot send $changeStream: its cursor would never end")
+        if stages & {"$out", "$merge"}:
+            effect = Effect.WRITES
+    return Command(name, document, database, effect)
+
+
+def _documents_in(document: Document, field: str) -> list[Mapping[str, Any]]:
+    """The documents in a list. The server judges whatever else the user has written there."""
+    parts = document.get(field)
+    return [part for part in parts if isinstance(part, Mapping)] if isinstance(parts, list | tuple) else []
+
+
+def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool) -> StatementError:
+    """The exception for an error that the server has sent."""
+    code, result = error.get("code", 0), failure(error)
+    if code in _CONFLICTS and in_transaction:
+        return StatementError(Outcome.FAILED, WRITE_CONFLICT, result.detail)
+    outcome = Outcome.UNKNOWN if command.changes_many else result.outcome
+    if in_transaction or command.effect is Effect.READS or code in _NOT_UNDERSTOOD:
+        outcome = Outcome.FAILED
+    is_mistake = code not in _OF_THE_MOMENT and code not in _CONFLICTS
+    return StatementError(outcome, result.error, result.detail, is_mistake=is_mistake)
+
+
+def error_in_answer(command: Command, answer: Document, *, in_transaction: bool) -> StatementError | None:
+    """The exception for a failure inside an answer, if it has one. MongoDB answers ``ok: 1`` also if single statements
+    have failed, or if too few members have the write."""
+    if errors := answer.get("writeErrors"):
+        error = error_of(command, errors[0], in_transaction=in_transaction)
+        others = (error_of(command, other, in_transaction=False) for other in errors[1:])
+        if in_transaction or not (answer.get("n") or any(other.may_have_written for other in others)):
+            return error
+        return StatementError(Outcome.UNKNOWN, error.result.error, error.result.detail, is_mistake=error.is_mistake)
+    if "writeConcernError" in answer:
+        result = failure(answer["writeConcernError"])
+        return StatementError(Outcome.UNKNOWN, result.error, result.detail)
+    return None

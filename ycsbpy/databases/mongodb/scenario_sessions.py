@@ -1,0 +1,389 @@
+"""The sessions and transactions of a scenario on MongoDB. PyMongo sends their commands.
+
+A command outside a transaction takes any session of the driver's pool. A transaction keeps one until it ends, and sends
+its commands in the order in which they are called, also from ``asyncio.gather``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import sys
+from time import monotonic_ns
+from typing import TYPE_CHECKING, Any, Self, cast
+
+import bson
+from bson.errors import InvalidBSON, InvalidDocument
+from bson.raw_bson import RawBSONDocument
+from pymongo import ReadPreference
+from pymongo.asynchronous.client_session import AsyncClientSession
+from pymongo.errors import InvalidName, OperationFailure
+from pymongo.read_concern import ReadConcern
+
+from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.connections import Connections, one_line
+from ycsbpy.databases.mongodb.checks import check_isolation
+from ycsbpy.databases.mongodb.merged_inserts import MergedInserts
+from ycsbpy.databases.mongodb.scenario_commands import Command, Effect, command_of, error_in_answer, error_of
+from ycsbpy.databases.mongodb.sessions import failure, refusal
+from ycsbpy.drivers.access import refusal as access_refusal
+from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
+from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    from pymongo.asynchronous.database import AsyncDatabase
+
+    from ycsbpy._native.channels import Statement
+    from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.mongodb.databases import Home
+    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.drivers.access import Transaction
+
+__all__ = ["CommandCalls", "MongoSessions"]
+
+_RESULT_BYTES = 64 * 2**20
+"""As objects of Python, the documents need several times as much memory."""
+_ABORT_S = 1.0
+_COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", Effect.WRITES)
+
+
+class CommandCalls:
+    """What all sessions of one driver share. ``open_sockets`` makes the connections of a number of clients."""
+
+    resumes_load = False
+
+    def __init__(
+        self, pool: Pool[AsyncClientSession], seconds: float, open_sockets: Callable[[int], Awaitable[None]]
+    ) -> None:
+        self.pool, self.open_sockets = pool, open_sockets
+        self.measured = Calls(seconds, refusal)
+        self.unmeasured = Calls(max(seconds, UNMEASURED_S), refusal)
+        self.aborts = Calls(_ABORT_S, refusal)
+
+    def close(self) -> None:
+        for calls in (self.measured, self.unmeasured, self.aborts):
+            calls.close()
+
+
+class MongoSessions(Sessions):
+    def __init__(self, shared: CommandCalls, home: Home) -> None:
+        self.shared, self._home = shared, home
+        self.database = home.as_workload
+        self.calls, self.seconds = shared.measured, shared.measured.seconds
+        self.statements = StatementTally()
+        self.only_reads, self.resumes_load = False, shared.resumes_load
+
+    def session(self) -> _MongoSession:
+        return _MongoSession(self, self.shared.pool)
+
+    def counted_as(self, kind: int) -> Self:
+        other = copy.copy(self)
+        other.statements = StatementTally()
+        return other
+
+    def unmeasured(self, *, only_reads: bool) -> Self:
+        other = self.counted_as(0)
+        other.calls, other.seconds = self.shared.unmeasured, self.shared.unmeasured.seconds
+        other.database, other.only_reads = self._home.on_primary, only_reads
+        other.resumes_load = False
+        return other
+
+    async def connect(self, clients: int) -> None:
+        await self.shared.open_sockets(clients)
+        pool = self.shared.pool
+        pool.size = max(pool.size, 2 * clients)  # an operation may use a transaction beside its own commands
+
+    def check_transaction(self, isolation: str) -> None:
+        check_isolation(isolation)
+        servers = self.database.client.topology_description.server_descriptions().values()
+        if any(server.server_type_name == "Standalone" for server in servers):
+            raise NotSupportedError(
+                "a single MongoDB server has no transactions; start it as a replica set of one member (--replSet), or "
+                "change each document with one command, such as findAndModify"
+            )
+
+
+class _MongoSession(Session):
+    """Sends the commands of one operation. Each command commits by itself."""
+
+    is_transaction = False
+    _has_committed = False
+    _merged: MergedInserts | None = None
+
+    def __init__(self, sessions: MongoSessions, connections: Connections[AsyncClientSession]) -> None:
+        self._sessions, self._connections = sessions, connections
+        self._transactions: list[_MongoTransaction] = []
+        self._turn = asyncio.Lock()
+
+    def command(self, words: Sequence[object]) -> Awaitable[Document]:
+        command = command_of(words)
+        if self._sessions.only_reads and command.effect is Effect.WRITES:
+            raise UsageError(CANNOT_WRITE)
+        if self._merged is None:
+            return self._perform(command)
+        caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
+        if self._merged.add(command, (caller.f_code.co_filename, caller.f_lineno)):
+            return _as_answer({"n": len(command.document["documents"]), "ok": 1.0})
+        return self._perform_after_merged(command)
+
+    def merge_inserts(self) -> None:
+        """From now on, plain inserts wait for ``send_merged``, or for another command."""
+        self._merged = MergedInserts(self._sessions.database.codec_options)
+
+    async def send_merged(self) -> None:
+        async with self._turn:
+            for insert in self._merged.take_all() if self._merged else ():
+                try:
+                    await self._perform(insert.command)
+                except StatementError as error:
+                    error.line = insert.line
+                    raise
+
+    async def _perform_after_merged(self, command: Command) -> Document:
+        await self.send_merged()
+        return await self._perform(command)
+
+    def _perform(self, command: Command) -> Awaitable[Document]:
+        if self._sessions.resumes_load and command.name == "insert" and (ids := _ids_of(command)):
+            return self._insert_missing(command, ids)
+        return self._send(command)
+
+    async def _insert_missing(self, command: Command, ids: list[object]) -> Document:
+        """Insert those documents that do not exist yet. A continued load repeats some records, and meets their
+        documents. In a transaction, that would be fatal."""
+        if not self.is_transaction:
+            try:
+                return await self._send(command)
+            except StatementError as error:
+                if error.result.error != "duplicate_key":
+                    raise
+        query = {"find": command.document["insert"], "filter": {"_id": {"$in": ids}}, "projection": {"_id": 1}}
+        found = await self._send(Command("find", query, command.database, Effect.READS))
+        codec = self._sessions.database.codec_options
+        present = {bson.encode(document, codec_options=codec) for document in found["cursor"]["firstBatch"]}
+        documents = command.document["documents"]
+        missing = [one for one in documents if bson.encode({"_id": one["_id"]}, codec_options=codec) not in present]
+        if missing:
+            await self._send(command._replace(document={**command.document, "documents": missing}))
+        return {"n": len(ids), "ok": 1.0}
+
+    async def _send(self, command: Command) -> Document:
+        may_commit = command.effect is not Effect.READS and not self.is_transaction
+        answer: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._exchange)
+        self._has_committed |= may_commit
+        return answer
+
+    async def _send_and_count(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
+        """Run ``work`` on a connection, and add its time to the command's counts. ``work`` returns a ``StatementError``
+        instead of raising it, because its connection stays usable."""
+        counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
+        try:
+            answer = await self._sessions.calls.run(self._connections, if_lost, work, command, counts)
+            if isinstance(answer, Result):
+                raise StatementError(answer.outcome, answer.error, answer.detail)
+            if isinstance(answer, StatementError):
+                raise answer
+            has_failed = False
+            return answer
+        finally:
+            counts.note(monotonic_ns() - began_ns, has_failed)
+
+    async def _exchange(
+        self, session: AsyncClientSession, command: Command, counts: Statement
+    ) -> Document | StatementError:
+        try:
+            database, document = self._database_of(command), self._with_concerns(command)
+            may_use_secondary = command.effect is Effect.READS and not self.is_transaction
+            source = database.read_preference if may_use_secondary else ReadPreference.PRIMARY
+            if command.has_cursor:
+                return await _all_documents(database, document, source, session, counts)
+            options = database.codec_options
+            answer: Document = await database.command(
+                document, read_preference=source, codec_options=options, session=session
+            )
+        except OperationFailure as error:
+            return error_of(command, error.details or {}, in_transaction=self.is_transaction)
+        except InvalidBSON as error:
+            outcome = Outcome.FAILED if command.effect is Effect.READS or self.is_transaction else Outcome.UNKNOWN
+            return StatementError(outcome, "bad_reply", one_line(error), is_mistake=True)
+        except (InvalidDocument, InvalidName, OverflowError, TypeError, ValueError) as error:
+            return StatementError(Outcome.FAILED, "bad_document", one_line(error)[:200], is_mistake=True)
+        for field in ("$clusterTime", "operationTime"):
+            answer.pop(field, None)
+        if problem := error_in_answer(command, answer, in_transaction=self.is_transaction):
+            return problem
+        if command.effect is Effect.WRITES:
+            counts.bytes_written += len(bson.encode(command.document, codec_options=options))
+        return answer
+
+    def _database_of(self, command: Command) -> AsyncDatabase[Document]:
+        usual = self._sessions.database
+        if not command.database:
+            return usual
+        return usual.client.get_database(command.database, read_preference=usual.read_preference)
+
+    def _with_concerns(self, command: Command) -> Document:
+        """The document with the concerns of the URL, unless it has its own. A transaction has them as a whole."""
+        database, document = self._sessions.database, dict(command.document)
+        if self.is_transaction:
+            return document
+        if command.takes_read_concern and database.read_concern.document:
+            document.setdefault("readConcern", database.read_concern.document)
+        if command.effect is Effect.WRITES and database.write_concern.document:
+            document.setdefault("writeConcern", database.write_concern.document)
+        return document
+
+    def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
+        transaction = _MongoTransaction(self._sessions, self, isolation)
+        self._transactions = [*(each for each in self._transactions if not each.has_ended), transaction]
+        return cast("Transaction", transaction)
+
+    def _refuse_keys(self) -> NotSupportedError:
+        return NotSupportedError("MongoDB has no calls on keys and values; write db.command({…})")
+
+    @property
+    def has_committed(self) -> bool:
+        return self._has_committed
+
+    def note_commit(self) -> None:
+        self._has_committed = True
+
+    def release(self) -> None:
+        for transaction in self._transactions:
+            transaction.release()
+
+
+class _MongoTransaction(_MongoSession):
+    """Sends commands in one of MongoDB's transactions, which begins with the first of them."""
+
+    is_transaction = True
+    has_ended = False
+    _has_written = False
+
+    def __init__(self, sessions: MongoSessions, outer: _MongoSession, isolation: str) -> None:
+        self._kept = _KeptSession(sessions, ReadConcern("snapshot") if isolation else None)
+        super().__init__(sessions, self._kept)
+        self._outer = outer
+        self._error: StatementError | None = None
+
+    async def _send(self, command: Command) -> Document:
+        async with self._turn:
+            await self._outer.send_merged()  # the transaction may need these documents
+            if self._error is not None:  # the server has rolled the transaction back, and would hide the reason
+                raise self._error
+            if self.has_ended:
+                raise access_refusal("ended")
+            self._has_written |= command.effect is not Effect.READS
+            try:
+                return await super()._send(command)
+            except StatementError as error:
+                self._error = error
+                raise
+
+    async def commit(self) -> None:
+        self.has_ended = True
+        if self._kept.session is not None:
+            await self._send_and_count(_COMMIT, WRITES if self._has_written else READS, self._commit)
+        if self._has_written:
+            self._outer.note_commit()
+        self.release()
+
+    async def _commit(self, session: AsyncClientSession, command: Command, _: Statement) -> StatementError | None:
+        """If the answer is lost, PyMongo asks once more. MongoDB never commits a transaction twice."""
+        try:
+            await session.commit_transaction()
+        except OperationFailure as error:
+            if error.has_error_label("TransientTransactionError") or not self._has_written:
+                return error_of(command, error.details or {}, in_transaction=True)
+            result = failure(error.details or {})
+            return StatementError(Outcome.UNKNOWN, result.error, result.detail)
+        return None
+
+    async def rollback(self) -> None:
+        """If this fails, ``release`` kills the session: MongoDB would keep the transaction's locks for a minute."""
+        self.has_ended = True
+        try:
+            async with self._turn:
+                if self._kept.session is not None and self._kept.session.in_transaction:
+                    await self._sessions.shared.aborts.run(self._kept, READS, AsyncClientSession.abort_transaction)
+        finally:
+            self.release()
+
+    def release(self) -> None:
+        self.has_ended = True
+        self._kept.close()
+
+    def begin(self, **_: Any) -> Transaction:
+        raise UsageError("this is a transaction already")
+
+
+class _KeptSession(Connections[AsyncClientSession]):
+    """Takes one session of the pool, starts a transaction in it, and lends it to each call until it is closed."""
+
+    session: AsyncClientSession | None = None
+    _is_broken = _is_lost = False
+
+    def __init__(self, sessions: MongoSessions, read_concern: ReadConcern | None) -> None:
+        self._pool, self._read_concern = sessions.shared.pool, read_concern
+        super().__init__(self._pool.connector)
+
+    def take_idle(self) -> AsyncClientSession | None:
+        return self.session
+
+    async def take(self) -> AsyncClientSession:
+        self.session = await self._pool.take()
+        await self.session.start_transaction(self._read_concern, read_preference=ReadPreference.PRIMARY)
+        return self.session
+
+    def give_back(self, connection: AsyncClientSession) -> None:
+        pass
+
+    def discard(self, connection: AsyncClientSession, *, is_lost: bool = True) -> None:
+        self._is_broken, self._is_lost = True, self._is_lost or is_lost
+
+    def close(self) -> None:
+        session, self.session = self.session, None
+        if session is None:
+            return
+        has_server = session.client.topology_description.has_writable_server()  # PyMongo hides that an abort has failed
+        if self._is_broken or session.in_transaction or not has_server:
+            self._pool.give_up(session, is_lost=self._is_lost)
+        else:
+            self._pool.give_back(session)
+
+
+async def _all_documents(
+    database: AsyncDatabase[Document], command: Document, source: Any, session: AsyncClientSession, counts: Statement
+) -> Document | StatementError:
+    """The answer to a command with a cursor, as if its first batch had all documents."""
+    undecoded = database.codec_options.with_options(document_class=RawBSONDocument)
+    cursor = await database.with_options(undecoded).cursor_command(
+        command, read_preference=source, codec_options=undecoded, session=session
+    )
+    documents, size = [], 0
+    async for document in cursor:
+        size += len(document.raw)
+        if size > _RESULT_BYTES:
+            await cursor.close()
+            problem = f"the result has more than {_RESULT_BYTES >> 20} MiB; give it a limit"
+            return StatementError(Outcome.FAILED, "result_too_large", problem, is_mistake=True)
+        documents.append(bson.decode(document.raw, database.codec_options))
+    counts.keys_found += len(documents)
+    counts.keys_absent += not documents
+    counts.bytes_read += size
+    return {"cursor": {"firstBatch": documents, "id": 0}, "ok": 1.0}
+
+
+async def _as_answer(answer: Document) -> Document:
+    return answer
+
+
+def _ids_of(insert: Command) -> list[object]:
+    """Empty unless each document has an ``_id``. A load that repeats records refuses such an insert earlier."""
+    try:
+        return [document["_id"] for document in insert.document["documents"]]
+    except (KeyError, TypeError):
+        return []

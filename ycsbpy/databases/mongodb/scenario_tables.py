@@ -1,0 +1,123 @@
+"""The collections and views that a scenario creates on MongoDB. A collection's UUID tells it from an earlier one."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from pymongo.errors import InvalidName
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.mongodb.catalog import WHOLE_TABLE_S
+from ycsbpy.databases.mongodb.databases import NOTES, documents_of
+from ycsbpy.databases.mongodb.repeatable import can_repeat
+from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from pymongo.asynchronous.collection import AsyncCollection
+
+    from ycsbpy.databases.mongodb.catalog import MongoCatalog
+    from ycsbpy.databases.mongodb.databases import Home
+    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.drivers.own_tables import DatabaseObject
+
+__all__ = ["MongoTables"]
+
+_WITHOUT_UUID = "view "
+_BUCKETS = "system.buckets."
+
+
+class MongoTables(OwnTables):
+    noun = "collection"
+
+    def __init__(self, catalog: MongoCatalog, home: Home) -> None:
+        self._catalog, self._database = catalog, home.on_primary
+
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+        """A view has no UUID, so its definition stands in. A time series takes the UUID of its buckets."""
+        listed = await self._listed([self._collection(name).name for name in names])
+        buckets = await self._listed([_BUCKETS + name for name, found in listed.items() if not _uuid_of(found)])
+        return {name: _identity(listed[name], buckets.get(_BUCKETS + name, {})) for name in names if name in listed}
+
+    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+        """Version 0.4.0 has noted an empty identity for a view and for a time series."""
+        return [
+            name
+            for name, identity in present.items()
+            if noted.get(name) == identity or (noted.get(name) == "" and identity.startswith(_WITHOUT_UUID))
+        ]
+
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        """MongoDB would create a collection at the first insert, when nobody notes that any more."""
+        present = await self.identities(names)
+        for name in names:
+            if name not in present:
+                await self._catalog.ask(partial(self._database.command, {"create": name}))
+        return await self.identities(names)
+
+    async def other_notes(self, table: str, name: str) -> dict[str, str]:
+        notes = await self._catalog.ask(self._database[NOTES].find({"_id.name": name}).to_list)
+        return {str(note["_id"]["table"]): str(note.get("text")) for note in notes if note["_id"]["table"] != table}
+
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        for name in names:
+            if await self._catalog.ask(partial(self._collection(name).find_one, {}, ["_id"])) is not None:
+                return False
+        return True
+
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
+        for name in names:
+            await self._catalog.ask(self._collection(name).drop, WHOLE_TABLE_S)
+
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        database = f"db.getSiblingDB({json.dumps(self._database.name)})"
+        return "; ".join(f"{database}.getCollection({json.dumps(name)}).drop()" for name in names)
+
+    async def _listed(self, names: Sequence[str]) -> dict[str, Document]:
+        if not names:
+            return {}
+
+        async def list_all() -> list[Document]:
+            cursor = await self._database.list_collections(filter={"name": {"$in": list(names)}})
+            return [dict(found) async for found in cursor]
+
+        return {found["name"]: found for found in await self._catalog.ask(list_all)}
+
+    async def is_spread(self) -> bool:
+        return is_router(await self._catalog.ask(partial(self._database.command, {"hello": 1})))
+
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        listing = {
+            "listCollections": 1,
+            "filter": {"type": "timeseries"},
+            "nameOnly": True,
+            "authorizedCollections": True,
+        }
+        time_series = documents_of(await self._catalog.ask(partial(self._database.command, listing)))
+        return partial(can_repeat, [found["name"] for found in time_series])
+
+    def _collection(self, name: str) -> AsyncCollection[Document]:
+        if name == NOTES or name.startswith("system."):
+            raise UsageError(f"tables: the name {printable(name)} is reserved")
+        try:
+            return self._database[name]
+        except InvalidName as error:
+            raise UsageError(f"tables: {printable(name)}: {one_line(error)}") from None
+
+
+def _identity(listed: Document, buckets: Document) -> str:
+    definition = hashlib.sha256(repr(listed.get("options")).encode()).hexdigest()
+    return _uuid_of(listed) or _WITHOUT_UUID + (_uuid_of(buckets) or definition)
+
+
+def _uuid_of(listed: Document) -> str:
+    return bytes(listed.get("info", {}).get("uuid", b"")).hex()

@@ -1,0 +1,277 @@
+"""Connects to MongoDB, and says what its errors prove about a write.
+
+PyMongo finds the servers and keeps the sockets. Our pool holds its sessions instead: that limits the calls in flight,
+saves making a session for each call, and after a failure a call is sent only when the server answers again.
+"""
+
+from __future__ import annotations
+
+import re
+import warnings
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from bson.errors import BSONError
+from pymongo import AsyncMongoClient
+from pymongo.asynchronous.client_session import AsyncClientSession
+from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
+from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListener
+from pymongo.read_concern import ReadConcern
+from pymongo.uri_parser import split_options
+
+from ycsbpy.config.property_class import Property
+from ycsbpy.config.values import Kind, printable
+from ycsbpy.databases.common.cancellations import Cancellations
+from ycsbpy.databases.common.connections import Connector, one_line
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.sampler import name_of_sessions
+from ycsbpy.databases.common.settings import address_text, of_go_ycsb, timeout_property
+from ycsbpy.databases.common.tls import tls_context
+from ycsbpy.databases.mongodb.cancel import MongoLeftover
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from ssl import SSLContext
+
+    from ycsbpy.config import Config
+
+__all__ = [
+    "LATEST",
+    "NOT_PRIMARY",
+    "PROPERTIES",
+    "UNAUTHORIZED",
+    "Document",
+    "MongoConnector",
+    "failure",
+    "reason_of",
+    "refusal",
+    "url_login",
+    "url_options",
+]
+
+Document = dict[str, Any]
+
+_URL, _CA, _SKIP_VERIFY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
+_USER, _PASSWORD = "mongodb.username", "mongodb.password"
+
+_OF_GO_YCSB = of_go_ycsb(
+    Property(
+        _URL,
+        Kind.TEXT,
+        "mongodb://127.0.0.1:27017/ycsb?w=1",
+        "The connection string, with write concern, read preference and TLS. As in go-ycsb, its database only serves "
+        "the login.",
+        minimum=1,
+    ),
+    Property(_USER, Kind.TEXT, "", "The user. It replaces that of the connection string."),
+    Property(_PASSWORD, Kind.TEXT, "", "The password."),
+    Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
+    Property(_CA, Kind.PATH, "", "The file of the CA's certificate. It turns on TLS."),
+    Property(_SKIP_VERIFY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
+    Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL}"),
+    Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
+)
+PROPERTIES = (
+    *_OF_GO_YCSB,
+    Property("mongodb.db", Kind.TEXT, "ycsb", "The database of the table.", minimum=1),
+    timeout_property("mongodb"),
+)
+
+_ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
+_SELECTION_S = 5.0
+LATEST = ReadConcern("local")
+"""On the primary, it shows every acknowledged write. The server's default may be ``majority``, which does not."""
+UNAUTHORIZED = 13
+_NOT_DONE = {
+    2: "bad_value",
+    9: "failed_to_parse",
+    UNAUTHORIZED: "unauthorized",
+    14: "type_mismatch",
+    56: "empty_field_name",
+    66: "immutable_field",
+    73: "invalid_namespace",
+    121: "document_validation_failure",
+    166: "command_not_supported_on_view",
+    10334: "bson_object_too_large",
+    11000: "duplicate_key",
+    17419: "bson_object_too_large",
+}
+"""The errors after which nothing was written. Others can interrupt a write, or come from a router that has lost it."""
+NOT_PRIMARY = {
+    91: "shutdown_in_progress",
+    189: "primary_stepped_down",
+    10107: "not_writable_primary",
+    11600: "interrupted_at_shutdown",
+    11602: "interrupted_due_to_repl_state_change",
+    13435: "not_primary_no_secondary_ok",
+    13436: "not_primary_or_secondary",
+}
+"""The errors of a member that is no longer the primary. Those of single statements come without their names."""
+
+
+def failure(error: Mapping[str, Any]) -> Result:
+    """The result of a write for which the server has sent this error."""
+    code, text = error.get("code", 0), one_line(Exception(error.get("errmsg", "")))
+    if code in _NOT_DONE:
+        return Result(Outcome.FAILED, error=_NOT_DONE[code], detail=text)
+    name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", error.get("codeName", f"error_{code}")).lower()
+    return Result(Outcome.UNKNOWN, error=NOT_PRIMARY.get(code, name), detail=text)
+
+
+def refusal(error: Exception) -> Result | None:
+    if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):
+        return failure(error.details)
+    if isinstance(error, ServerSelectionTimeoutError):
+        return Result(Outcome.FAILED, error="no_connection", detail=reason_of(error))
+    if isinstance(error, BSONError):
+        return Result(Outcome.FAILED, error="bad_document", detail=one_line(error))
+    return None
+
+
+class _Heartbeats(ServerHeartbeatListener):
+    """Tells the address of a server that PyMongo's monitor has lost."""
+
+    def __init__(self, lost: Callable[[Any], None]) -> None:
+        self._lost = lost
+
+    def started(self, event: object) -> None:
+        pass
+
+    def succeeded(self, event: object) -> None:
+        pass
+
+    def failed(self, event: ServerHeartbeatFailedEvent) -> None:
+        self._lost(event.connection_id)
+
+
+class MongoConnector(Connector[AsyncClientSession]):
+    """Owns PyMongo's client, and makes its sessions. Raises ``PropertyError``. The client connects at its first
+    call."""
+
+    def __init__(self, config: Config) -> None:
+        url = config.text(_URL)
+        _check_options(config)
+        self.options = _options(config)
+        self.renewals = Renewals(NOT_PRIMARY.values())
+        self.cancellations = Cancellations()
+        self._rounds_of_sockets = 0
+        self._open: set[AsyncClientSession] = set()
+        try:
+            with warnings.catch_warnings(action="ignore", category=UserWarning):  # about other makers' servers
+                self.client = AsyncMongoClient[Document](url, event_listeners=[_Heartbeats(self._lost)], **self.options)
+        except (PyMongoError, ValueError, TypeError, OSError) as error:
+            raise config.error(_URL, one_line(error)) from None
+        if not self.client.write_concern.acknowledged:
+            raise config.error(_URL, "with w=0, nobody knows whether a write was done; use w=1")
+        self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
+        self.place = f"mongodb at {self.address}"
+
+    def pymongo_tls(self) -> SSLContext | None:
+        """How PyMongo uses TLS; ``None`` if it does not. Many options imply it, so we never decide that ourselves."""
+        pool_options: Any = self.client.options.pool_options
+        context: SSLContext | None = pool_options._ssl_context  # noqa: SLF001  no public attribute tells it
+        return context
+
+    async def connect(self) -> AsyncClientSession:
+        await self._renew_sockets()
+        await self.client.admin.command("ping", read_preference=self.client.read_preference)
+        session = self.client.start_session(causal_consistency=False)
+        self._open.add(session)
+        return session
+
+    async def _renew_sockets(self) -> None:
+        """PyMongo keeps its sockets to a former primary, although its address may lead to the new one by now."""
+        if self._rounds_of_sockets != self.renewals.rounds:
+            self._rounds_of_sockets = self.renewals.rounds
+            for address in self.client.topology_description.server_descriptions():
+                if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
+                    await server.pool.reset_without_pause()  # sockets that are in use are closed after their calls
+
+    def lost_server(self, connection: AsyncClientSession) -> str:
+        known = self.client.topology_description.server_descriptions()
+        failed = [address_text(host, port) if port else host for (host, port), server in known.items() if server.error]
+        return f"mongodb at {','.join(sorted(failed))}" if failed else self.place
+
+    def cancel_call(self, connection: AsyncClientSession) -> None:
+        self.kill(connection.session_id)
+
+    def kill(self, session: Mapping[str, Any] | None) -> None:
+        """End the commands and the transaction of a session, in the background. It must not be used again."""
+        self.cancellations.add(MongoLeftover(self.place, self.client, session))
+
+    def abort(self, connection: AsyncClientSession) -> None:
+        """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""
+        self._open.discard(connection)
+
+    def is_open(self, connection: AsyncClientSession) -> bool:
+        return connection in self._open
+
+    def _lost(self, address: Any) -> None:
+        """PyMongo replaces the sockets to a lost primary without a word. The pool learns of it through its sessions."""
+        server = self.client.topology_description.server_descriptions().get(address)
+        if server is not None and server.is_writable:
+            self._open.clear()
+
+    def why_not(self, error: Exception) -> str:
+        return reason_of(error)
+
+
+def _written_options(config: Config) -> list[str]:
+    return list(filter(None, re.split("[&;]", config.text(_URL).partition("?")[2])))
+
+
+def url_options(config: Config) -> dict[str, str]:
+    """The options of the URL as they are written, such as ``retryWrites=true``, by their names in lower case."""
+    return {option.partition("=")[0].lower(): option for option in _written_options(config)}
+
+
+def url_login(config: Config) -> str:
+    """What the URL has before its hosts: ``USER:PASSWORD``, ``USER`` or nothing."""
+    return config.text(_URL).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
+
+
+def _check_options(config: Config) -> None:
+    """Refuse an option of the URL that PyMongo does not take. PyMongo's own message does not name the option."""
+    for option in _written_options(config):
+        try:
+            split_options(option)
+        except (PyMongoError, ValueError, TypeError, OSError) as error:
+            raise config.error(_URL, f"{printable(option.partition('=')[0])}: {one_line(error)}") from None
+
+
+def _options(config: Config) -> dict[str, Any]:
+    url = config.text(_URL)
+    options: dict[str, Any] = {"connect": False, "retryReads": False, "retryWrites": False}
+    options |= {"maxPoolSize": None, "maxConnecting": 2**16}  # our pool is the limit
+    if "serverselectiontimeoutms=" not in url.lower():  # it ends first, because it says why no server is there
+        options["serverSelectionTimeoutMS"] = max(
+            1, int(1000 * min(_SELECTION_S, config.number("mongodb.timeout") / 2))
+        )
+    if "appname=" not in url.lower():
+        options["appname"] = name_of_sessions(config)
+    options |= _login(config)
+    if config.text(_CA):
+        tls_context(config, ca=_CA)  # checks the file
+        options["tlsCAFile"] = str(Path(config.text(_CA)).expanduser())
+    if config.boolean(_SKIP_VERIFY) and (config.text(_CA) or _ASKS_FOR_TLS.search(url)):
+        options["tlsInsecure"] = True
+    return options
+
+
+def _login(config: Config) -> dict[str, str]:
+    """What the properties add to the login of the URL, or replace in it."""
+    user, password, of_url = config.text(_USER), config.text(_PASSWORD), url_login(config)
+    if user and password:
+        return {"username": user, "password": password, "authSource": config.text("mongodb.authdb")}
+    if user:
+        raise config.error(_USER, f"needs {_PASSWORD} too")
+    if password and (not of_url or ":" in of_url):
+        raise config.error(_PASSWORD, f"needs {_USER} too")
+    return {"password": password} if password else {}
+
+
+def reason_of(error: Exception) -> str:
+    """PyMongo's message, without its description of all servers and settings, or of the command."""
+    return re.split(r" \(configured timeouts|, Timeout: |, full error: | \{ ", one_line(error))[0]

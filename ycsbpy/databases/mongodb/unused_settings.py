@@ -1,0 +1,81 @@
+"""Names the options of MongoDB's URL and the properties that have no effect, so that none is dropped in silence.
+
+Options that only PyMongo can honour are not among them: with those, the work runs in Python (``native.py``).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.mongodb.sessions import url_login, url_options
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.mongodb.sessions import MongoConnector
+
+__all__ = ["unused_settings"]
+
+_ONCE, _OWN_CONNECTION = "nothing is sent twice", "each client keeps a connection of its own"
+_NEVER_USED = {
+    "retrywrites=true": _ONCE,
+    "retryreads=true": _ONCE,
+    "maxadaptiveretries": _ONCE,
+    "enableoverloadretargeting=true": _ONCE,
+    "maxpoolsize": _OWN_CONNECTION,
+    "maxconnecting": _OWN_CONNECTION,
+    "waitqueuetimeoutms": _OWN_CONNECTION,
+    "waitqueuemultiple": _OWN_CONNECTION,
+    "tlsdisableocspendpointcheck=false": "no OCSP responder is asked",
+}
+_ONLY_IN_PYTHON = {
+    "minpoolsize": _OWN_CONNECTION,
+    "maxidletimems": _OWN_CONNECTION,
+    "serverselectiontimeoutms": "a call waits up to mongodb.timeout",
+    "localthresholdms": "it uses all routers in turn",
+}
+"""Both have the reason for each option, or for one of its values."""
+_LESS_SECURE = ("tlsinsecure", "tlsallowinvalidcertificates", "tlsallowinvalidhostnames")
+
+
+def unused_settings(config: Config, connector: MongoConnector) -> list[str]:
+    """A warning for each option and property that has no effect."""
+    return [*_of_connections(config), *_of_login(config), *_of_tls(config, connector)]
+
+
+def _of_connections(config: Config) -> Iterator[str]:
+    for name, option in url_options(config).items():
+        if reason := _NEVER_USED.get(name) or _NEVER_USED.get(option.lower()):
+            yield f"mongodb.url: {printable(option)} has no effect: {reason}"
+        elif name in _ONLY_IN_PYTHON and config.text("engine") != "python":
+            yield f"mongodb.url: {printable(option)} has no effect in the native engine: {_ONLY_IN_PYTHON[name]}"
+
+
+def _of_login(config: Config) -> Iterator[str]:
+    """As in go-ycsb, a user in the properties replaces the whole login of the URL."""
+    if not config.text("mongodb.username"):
+        if not config.is_default("mongodb.authdb"):
+            yield "mongodb.authdb: has no effect without mongodb.username; in mongodb.url, write authSource"
+        return
+    if url_login(config):
+        yield "mongodb.url: its user has no effect, because mongodb.username is set"
+    source = url_options(config).get("authsource", "")
+    if source and source.partition("=")[2] != config.text("mongodb.authdb"):
+        yield f"mongodb.url: {printable(source)} has no effect with mongodb.username; set mongodb.authdb"
+
+
+def _of_tls(config: Config, connector: MongoConnector) -> Iterator[str]:
+    options = url_options(config)
+    if config.text("mongodb.tls_ca_file") and "tlscafile" in options:
+        yield "mongodb.url: tlsCAFile has no effect, because mongodb.tls_ca_file is set"
+    if config.text("mongodb.url").startswith("mongodb+srv:"):  # it has TLS, but PyMongo tells that only later
+        return
+    tls = connector.pymongo_tls()
+    if tls is None:
+        for name in _LESS_SECURE:
+            if options.get(name, "").endswith("=true"):
+                yield f"mongodb.url: {options[name]} does not turn on TLS, so there is none; add tls=true"
+    if config.boolean("mongodb.tls_skip_verify") and (tls is None or tls.verify_mode):
+        yield "mongodb.tls_skip_verify: has no effect without tls=true in mongodb.url"

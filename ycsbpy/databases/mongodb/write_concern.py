@@ -1,0 +1,108 @@
+"""Says when MongoDB acknowledges a write. That follows from the write concern and from what kind of server gets it.
+
+Some rules differ from MongoDB's manual. Tests prove each one on servers whose syncs are slow.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.common.watcher import chosen
+from ycsbpy.measure.server_facts import Setup
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.databases.mongodb.sessions import Document
+
+    Ask = Callable[[Document], Awaitable[Document]]
+    """Runs a command in the database ``admin`` of the primary. The answer is empty if the server refuses it."""
+
+__all__ = ["is_router", "write_setup"]
+
+_MAJORITY_SYNCS = "writeConcernMajorityJournalDefault"
+_WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
+_OWN_DATABASES = ("admin", "config", "local")
+"""A router sends their writes to the config server, with another write concern. ``local`` is never replicated."""
+_OWN_STORAGE = (".docdb.amazonaws.com", ".cosmos.azure.com")
+"""DocumentDB and Cosmos DB copy a write in their storage, whatever its write concern is."""
+
+
+def is_router(hello: Document) -> bool:
+    """``hello`` is what a server says about itself."""
+    return hello.get("msg") == "isdbgrid"
+
+
+async def write_setup(ask: Ask, hello: Document, concern: Document, database: str) -> Setup:
+    """What a write with this write concern waits for. What the server does not tell stays unknown."""
+    if "setName" not in hello and not is_router(hello):
+        return Setup(
+            _single_server_syncs(hello, concern), copies=1, replicas=1, write_settings=_settings({"w": 1, **concern})
+        )
+    if database in _OWN_DATABASES or any(domain in str(hello.get("me", "")) for domain in _OWN_STORAGE):
+        return Setup()
+    if "w" not in concern:
+        concern = {**await _default_concern(ask), **concern}
+    if "w" not in concern:
+        return Setup(concern.get("j") or None, write_settings=_settings(concern))
+    config = {} if is_router(hello) else (await ask({"replSetGetConfig": 1})).get("config", {})
+    members = config.get("members", ())
+    with_data = [member for member in members if not member.get("arbiterOnly")]
+    setup = Setup(_syncs_as_asked(concern), replicas=len(with_data), write_settings=_settings(concern))
+    if concern["w"] == "majority":
+        return _with_majority(setup, concern, config)
+    listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
+    if isinstance(concern["w"], int) and concern["w"] <= max(len(with_data), listed, 1):
+        return replace(setup, copies=concern["w"])
+    return setup
+
+
+def _syncs_as_asked(concern: Document) -> bool | None:
+    """Whether the write concern itself asks for a sync. For ``fsync`` this is unknown, because it depends on the
+    version."""
+    if concern.get("j"):
+        return True
+    return None if concern.get("fsync") else False
+
+
+def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
+    """Whether a write to a server outside a replica set waits for a sync. Since 8.0, ``w=majority`` leaves the wait for
+    the sync to the replication, which a single server lacks."""
+    if concern.get("w") != "majority":
+        return _syncs_as_asked(concern)
+    version = hello.get("maxWireVersion", 0)
+    if version >= _WIRE_VERSION_OF_8_0 or concern.get("j") is False:
+        return False
+    return True if version <= _WIRE_VERSION_OF_7_0 and not concern.get("fsync") else None
+
+
+def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
+    """Complete the setup for ``w=majority``. If the replica set wants a majority to sync, ``journal=false`` changes
+    nothing."""
+    if not config:
+        return replace(setup, syncs=concern.get("j") or None)
+    voters = [member for member in config["members"] if member.get("votes", 1)]
+    copies = min(len(voters) // 2 + 1, sum(not voter.get("arbiterOnly") for voter in voters))
+    always_syncs = bool(config.get(_MAJORITY_SYNCS, True))
+    settings = dict(setup.write_settings)
+    if not always_syncs or concern.get("j") is False:
+        settings[_MAJORITY_SYNCS] = str(always_syncs).lower()
+    return replace(setup, syncs=always_syncs or setup.syncs, copies=copies, write_settings=settings)
+
+
+async def _default_concern(ask: Ask) -> Document:
+    """What the server adds to a write concern without ``w``; empty if it does not say."""
+    answer = await ask({"getDefaultRWConcern": 1})
+    implied = {"w": 1} if "defaultWriteConcernSource" in answer else {}  # since 5.0, no other setting has a default
+    return dict(answer.get("defaultWriteConcern", implied))
+
+
+def _settings(concern: Document) -> dict[str, str]:
+    """The write concern in the words of a URL."""
+    settings = {"w": concern.get("w")}
+    if "j" in concern or concern.get("w") not in (None, "majority"):
+        settings["journal"] = str(bool(concern.get("j"))).lower()
+    if concern.get("fsync"):
+        settings["fsync"] = "true"
+    return chosen(settings, settings)

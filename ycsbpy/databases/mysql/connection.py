@@ -1,0 +1,88 @@
+"""A connection of the Python path to MySQL, MariaDB or TiDB."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from asyncmy.connection import Connection
+
+from ycsbpy.databases.mysql.session import IN_TRANSACTION
+from ycsbpy.databases.sql.dialect import STATEMENTS, SqlConnection
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.databases.mysql.cancel import SessionName
+
+__all__ = ["Library", "MysqlConnection", "query_texts", "whole_number"]
+
+
+class Library(Connection):
+    _transport: Any
+
+    def close(self) -> None:
+        """The library calls this if its login fails. Abort, because the event loop may end before TLS has shut down."""
+        if self._transport is not None:
+            self._transport.abort()
+        super().close()
+
+
+class MysqlConnection(SqlConnection):
+    session: SessionName | None = None
+
+    def __init__(self, library: Any, host: str, port: int) -> None:
+        self.library, self.host, self.port = library, host, port
+        self._transport = library._transport  # noqa: SLF001  close() waits for the server
+        self._statements: dict[str, Any] = {}
+
+    async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
+        statement = self._statements.get(sql) or await self._prepare(sql)
+        result = await statement.execute(parameters)
+        self.check_committed()
+        return result.rows  # type: ignore[no-any-return]
+
+    async def change(self, sql: str, parameters: Sequence[object]) -> int:
+        statement = self._statements.get(sql) or await self._prepare(sql)
+        result = await statement.execute(parameters)
+        self.check_committed()
+        return result.affected_rows  # type: ignore[no-any-return]
+
+    def is_in_transaction(self) -> bool:
+        return bool(self.library.server_status & IN_TRANSACTION)
+
+    async def command(self, sql: str) -> None:
+        await self.library.query(sql)  # a cursor would print the server's notes, which TiDB has for each ANALYZE
+
+    async def query(self, sql: str) -> Sequence[Sequence[Any]]:
+        async with self.library.cursor() as cursor:
+            await cursor.execute(sql)
+            return list(await cursor.fetchall())
+
+    async def _prepare(self, sql: str) -> Any:
+        if len(self._statements) >= STATEMENTS:
+            await self._statements.pop(next(iter(self._statements))).close()
+        statement = self._statements[sql] = await self.library.prepare(sql)
+        return statement
+
+    async def leave(self) -> None:
+        await self.library.ensure_closed()
+
+    def abort(self) -> None:
+        if not self._transport.is_closing() or self._transport.get_write_buffer_size():
+            self._transport.abort()
+        self.library.close()
+
+    def is_open(self) -> bool:
+        return not self._transport.is_closing()
+
+
+async def query_texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
+    """The rows of a query that cannot be prepared everywhere, with ``str`` for text."""
+    assert isinstance(connection, MysqlConnection)
+    rows = await connection.query(sql)
+    return [[cell.decode(errors="replace") if isinstance(cell, bytes) else cell for cell in row] for row in rows]
+
+
+def whole_number(value: object) -> int:
+    """The number in a cell or a variable; 0 if it has none."""
+    return int(str(value)) if str(value).isdecimal() else 0

@@ -1,0 +1,56 @@
+"""Finds what the owner has given a table of MySQL, MariaDB or TiDB, in the answer to ``SHOW CREATE TABLE``.
+
+Every option that a plain table lacks is named as the server writes it, so options of other servers need no code.
+"""
+
+from __future__ import annotations
+
+import re
+
+from ycsbpy.databases.sql.layout import Design
+from ycsbpy.wording import counted
+
+__all__ = ["NONCLUSTERED", "design_of"]
+
+NONCLUSTERED = "a NONCLUSTERED primary key"
+
+_TEXT = r"'(?:[^'\\]|\\.|'')*'"
+_FREE_TEXTS = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_TEXT}", re.DOTALL)
+"""A CONNECTION can have a password."""
+_VERSION_MARKS = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
+_USUAL_OPTIONS = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
+_INDEX = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
+
+
+def design_of(definition: str, usual_engine: str) -> Design:
+    """Read a table's design from its definition. ``usual_engine`` is the one that a new table would get."""
+    plain = _VERSION_MARKS.sub("", _FREE_TEXTS.sub("", definition))
+    body, _, rest = plain.partition("\n)")
+    options, _, partitions = rest.partition("PARTITION BY ")
+    engine = match[1] if (match := re.search(r"\bENGINE=(\w+)", options)) else ""
+    traits, belongings = [], []
+    if partitions:
+        traits.append(_partitions_text(partitions))
+    if engine and engine != usual_engine:
+        traits.append(f"ENGINE={engine}")
+    if re.search(r"PRIMARY KEY .*NONCLUSTERED", body):
+        traits.append(NONCLUSTERED)
+    traits += ["the index " + name.strip('`"') for name in _INDEX.findall(body)]
+    if re.search(r"^\s+CONSTRAINT |\bCHECK \(", body, re.MULTILINE):
+        traits.append("constraints")
+    if re.search(r"\bCOMPRESSED\b", body):
+        traits.append("compressed columns")
+    if others := " ".join(_USUAL_OPTIONS.sub("", options).split()):
+        traits.append(others)
+    if re.search(r"\bCOMMENT[ =]'", definition):
+        belongings.append("comments")
+    why_not_emptied = "its history cannot be emptied" if "SYSTEM VERSIONING" in options else ""
+    return Design(tuple(traits), tuple(belongings), engine, why_not_emptied)
+
+
+def _partitions_text(clause: str) -> str:
+    """A text such as ``4 partitions by key``. ``clause`` follows ``PARTITION BY``."""
+    method = re.split(r"[\s(]", clause.removeprefix("LINEAR "))[0].lower()
+    number = re.search(r"\bPARTITIONS (\d+)", clause)
+    count = int(number[1]) if number else len(re.findall(r"\bPARTITION ", clause))
+    return f"{counted(max(1, count), 'partition')} by {method}"

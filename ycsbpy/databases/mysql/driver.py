@@ -1,0 +1,531 @@
+"""MySQL, MariaDB and TiDB, through asyncmy."""
+
+from __future__ import annotations
+
+import copy
+import re
+from collections import Counter
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, ClassVar, Self
+
+from asyncmy.constants import CLIENT, ER
+from asyncmy.errors import MySQLError
+
+from ycsbpy.config.config import BY_SCHEME, IN_URL
+from ycsbpy.config.masking import safe_text
+from ycsbpy.config.property_class import Property, Tool
+from ycsbpy.config.values import Kind
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.settings import host_and_port
+from ycsbpy.databases.mysql.cancel import WHO_AM_I, MysqlLeftover, SessionName, session_name
+from ycsbpy.databases.mysql.connection import Library, MysqlConnection, query_texts, whole_number
+from ycsbpy.databases.mysql.counters import read_mysql
+from ycsbpy.databases.mysql.design import design_of
+from ycsbpy.databases.mysql.login import log_in, with_remedy
+from ycsbpy.databases.mysql.session import STATE, USUAL_SETUP, corrections, set_up
+from ycsbpy.databases.mysql.waits import mysql_sampler
+from ycsbpy.databases.sql.dialect import (
+    NO_TABLE,
+    NOT_ALLOWED,
+    Dialect,
+    NoTlsError,
+    SqlConnection,
+    proves_failure,
+)
+from ycsbpy.databases.sql.driver import SqlDriver
+from ycsbpy.databases.sql.layout import Column, Design, KeyIndex
+from ycsbpy.databases.sql.native import SqlPath
+from ycsbpy.databases.sql.sample_connection import SampleConnection
+from ycsbpy.databases.sql.settings import KEY, Login, login_properties
+from ycsbpy.databases.sql.statements.parsing import MYSQL
+from ycsbpy.databases.tidb import errors as tidb_errors
+from ycsbpy.databases.tidb.cancel import WHO_AM_I_IN_CLUSTER, TidbLeftover
+from ycsbpy.databases.tidb.layout import KeyChoice
+from ycsbpy.databases.tidb.limits import limits_of
+from ycsbpy.errors import NotSupportedError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Awaitable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.watcher import Reading
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.sql.layout import TableName
+
+__all__ = ["MysqlDriver"]
+
+_PORT, _TIDB_PORT = 3306, 4000
+_ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
+_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
+_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.NAMES}
+_NOT_APPLIED = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED})
+"""Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, and values that a
+column cannot hold or needs."""
+_WRONG_SERVER = {1047: "unknown_com_error", 1290: "option_prevents_statement", 1792: "mysql_1792", 1836: "mysql_1836"}
+"""The errors of a server that only reads, and of a node of Galera that is not ready. They prove a failure."""
+_CLOSING = frozenset({1927, 4031})
+"""The server ends the connection after these, and after SQLSTATE 08."""
+_TEXT_TYPE = re.compile(
+    r"(?P<name>(?:var)?(?:char|binary)|(?P<size>tiny|medium|long|)(?:text|blob))\b(?:\((?P<length>[0-9]+)\))?"
+)
+_TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
+_VARIABLES = (
+    "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
+    "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', 'max_prepared_stmt_count', "
+    "'tidb_txn_entry_size_limit', 'tidb_config', 'tidb_enable_clustered_index')"
+)
+_HAS_TRIGGER = (
+    "SELECT 1 FROM information_schema.triggers "
+    "WHERE event_object_schema = COALESCE(?, DATABASE()) AND event_object_table = ? LIMIT 1"
+)
+_MARK_OR_NAME = re.compile(r"\?|(`[^`]*`)")
+_CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
+_MOST_COLUMNS = 1017
+_INNODB_POINTER = 22
+"""What stays in a row of a value that InnoDB has moved to a page of its own."""
+_INNODB_NEVER_MOVED = 40
+"""Values of up to this many bytes always stay in their row."""
+_INNODB_SHORT_COLUMN = 255
+"""So do those of a VARCHAR that holds at most this many bytes."""
+
+
+class _Mysql(Dialect):
+    library = "asyncmy"
+    syntax = MYSQL
+    most_parameters = 65535
+    analyze = "ANALYZE TABLE"
+    note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
+    find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
+    session_setup = USUAL_SETUP
+    is_tidb = False
+    """Known after ``identify``."""
+    who_am_i = ""
+    """The query for a connection's session, if the server is known to answer it."""
+
+    def __init__(self, config: Config) -> None:
+        socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
+        is_in_url = config.origin("mysql.port") in (IN_URL, BY_SCHEME)
+        port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _PORT
+        instances = [host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
+        if socket and instances:
+            raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
+        super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
+        self._key = KeyChoice(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
+        self.renewals = Renewals(_WRONG_SERVER.values())
+        self._version = ""
+        self._usual_engine = "InnoDB"
+        self._ignores_case = False
+        self._most_columns = 4096
+        self._page_bytes = 0
+        """The size of InnoDB's pages, if new tables are InnoDB's."""
+        self._is_strict = False
+        self._character_bytes = 1
+        self._tidb_row_bytes = 0
+        if config.boolean("mysql.force_index"):
+            self.index_hint = " FORCE INDEX(`PRIMARY`)"
+
+    async def connect_to(self, host: str, port: int) -> MysqlConnection:
+        return await self._log_in(host, port, self.who_am_i)
+
+    async def _log_in(self, host: str, port: int, who_am_i: str) -> MysqlConnection:
+        login = self.login
+        library = Library(  # type: ignore[no-untyped-call]
+            host=host,
+            port=port,
+            unix_socket=self.socket or None,
+            user=login.user,
+            password=login.password.encode(),
+            database=login.database,
+            ssl=self.tls,
+            autocommit=None,  # the library would trust the answer to the login
+            use_unicode=False,
+            client_flag=CLIENT.FOUND_ROWS,  # an update that changes nothing has still found its record
+            allow_public_key_retrieval=True,  # as Go's library does, for MySQL's passwords without TLS
+        )
+        try:
+            await library.connect()
+        except (MySQLError, RuntimeError) as error:
+            if self.tls is not None and not getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL:
+                raise NoTlsError from error
+            if message := with_remedy(error, self, getattr(library, "server_version", "")):
+                raise ConnectionError(message) from None
+            raise
+        connection = MysqlConnection(library, host, port)
+        try:
+            await self._set_up(connection, self.session_setup)
+            if who_am_i:
+                await _name_session(connection, who_am_i)
+        except BaseException:
+            connection.abort()
+            raise
+        return connection
+
+    async def name_session(self, connection: SqlConnection) -> None:
+        """Ask which session a connection has. If the server tells it, all later connections ask too."""
+        assert isinstance(connection, MysqlConnection)
+        for who_am_i in (WHO_AM_I, WHO_AM_I_IN_CLUSTER) if self.is_tidb else (WHO_AM_I,):
+            await _name_session(connection, who_am_i)
+            if connection.session is not None:
+                self.who_am_i = who_am_i
+
+    def cancel_call(self, connection: SqlConnection) -> None:
+        assert isinstance(connection, MysqlConnection)
+        self.kill(connection.host, connection.port, connection.session)
+
+    def kill(self, host: str, port: int, session: SessionName | None) -> None:
+        """End a session of ours in the background."""
+
+        async def connect() -> tuple[SqlConnection, SessionName | None]:
+            try:
+                connection = await self._log_in(host, port, WHO_AM_I)
+            except MySQLError as error:
+                if isinstance(error.__cause__, ConnectionRefusedError | FileNotFoundError):
+                    raise ConnectionRefusedError from error
+                raise ConnectionError(self.why_not(error)) from error
+            return connection, connection.session
+
+        leftover = TidbLeftover if self.is_tidb else MysqlLeftover
+        self.cancellations.add(leftover(self.place_at(host, port), session, connect))
+
+    async def _set_up(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
+        async def status_after(sql: str) -> int:
+            try:
+                await connection.command(sql)
+            except MySQLError as error:
+                if self.refusal(error) is None:
+                    raise
+                return 0
+            return connection.library.server_status  # type: ignore[no-any-return]
+
+        await set_up(status_after, statements)
+
+    async def correct_sessions(self, connection: SqlConnection) -> None:
+        """Find out what else this session and all later ones need."""
+        assert isinstance(connection, MysqlConnection)
+        for state in await query_texts(connection, STATE):
+            needed = corrections(*state)
+            await self._set_up(connection, needed)
+            self.session_setup = (*USUAL_SETUP, *needed)
+
+    def message(self, error: Exception) -> str:
+        cause = error.__cause__
+        if isinstance(cause, OSError):
+            return cause.strerror or super().message(cause)
+        return safe_text(" ".join(str(error.args[-1]).split())) if error.args else super().message(error)
+
+    def refusal(self, error: Exception) -> Result | None:
+        sqlstate = getattr(error, "sqlstate", None)
+        if not isinstance(error, MySQLError) or not sqlstate:
+            return None
+        return self.error_result(error.args[0], sqlstate, str(error.args[-1]))
+
+    def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
+        detail = safe_text(" ".join(message.split()))
+        if number in _WRONG_SERVER:
+            return Result(Outcome.FAILED, error=_WRONG_SERVER[number], detail=detail)
+        if sqlstate.startswith("08") or number in _CLOSING:
+            return None
+        if self.is_tidb and (name := tidb_errors.failure_name(number, message)):
+            return Result(Outcome.FAILED, error=name, detail=detail)
+        outcome = Outcome.FAILED if proves_failure(sqlstate) or number in _NOT_APPLIED else Outcome.UNKNOWN
+        return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
+
+    async def identify(self, connection: SqlConnection) -> str:
+        ((self._version,),) = await query_texts(connection, "SELECT VERSION()")
+        self.learn(self._version, {})
+        assert isinstance(connection, MysqlConnection)
+        connection.place = self.place_at(connection.host, connection.port)  # the server may have another name now
+        return server_name(safe_text(self._version))
+
+    async def read_limits(self, connection: SqlConnection) -> None:
+        self.learn(self._version, {name: value for name, value, *_ in await query_texts(connection, _VARIABLES)})
+
+    def learn(self, version: str, variables: Mapping[str, str]) -> None:
+        """Take the server's limits from those of its variables that it has."""
+        self.is_tidb = "-TiDB-" in version
+        self._ignores_case = whole_number(variables.get("lower_case_table_names")) != 0
+        self.statement_bytes = whole_number(variables.get("max_allowed_packet")) or self.statement_bytes
+        self.prepared_limit = whole_number(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
+        self._usual_engine = variables.get("default_storage_engine", "InnoDB")
+        if self.is_tidb:
+            self.call_it("TiDB")
+            self.lost_with_rows = "Regions from SPLIT TABLE"
+            self._key = replace(self._key, server_clusters=variables.get("tidb_enable_clustered_index") == "ON")
+        if self.is_tidb and variables:
+            self._most_columns, self._tidb_row_bytes = limits_of(variables)
+        elif variables.get("default_storage_engine") == "InnoDB":
+            self._most_columns, self._page_bytes = _MOST_COLUMNS, whole_number(variables.get("innodb_page_size"))
+            self._is_strict = variables.get("innodb_strict_mode") == "ON"
+            self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
+
+    def begin_statements(self, level: str) -> Sequence[str]:
+        return [f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN"]
+
+    def folded(self, table: str) -> str:
+        return table.lower() if self._ignores_case else table
+
+    def column_name(self, name: str) -> str:
+        return name.lower()
+
+    def unpadded(self, column: str) -> str:
+        return f"TRIM(TRAILING x'00' FROM {column})"
+
+    def quoted(self, name: str) -> str:
+        return "`" + name.replace("`", "``") + "`"
+
+    def mark(self, number: int) -> str:
+        return "?"
+
+    def key_type(self, length: int) -> str:
+        return f"VARCHAR({length}) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
+
+    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+        """REPLACE would need the right to delete."""
+        return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
+
+    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        rows = await query_texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
+        columns = {}
+        for name, kind, nullable, _, default, extra, *_ in rows:
+            is_required = nullable == "NO" and default is None and not extra
+            columns[name.lower()] = _column(kind, is_required=is_required)
+        return columns
+
+    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
+        unique: dict[str, list[str]] = {}
+        for _, is_not_unique, index, _, column, *_ in await query_texts(
+            connection, f"SHOW INDEX FROM {self.qualified(table)}"
+        ):
+            if not whole_number(is_not_unique):
+                unique.setdefault(index, []).append(str(column).upper())
+        return KeyIndex(is_unique=[KEY] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY])
+
+    async def design(self, connection: SqlConnection, table: TableName) -> Design:
+        ((_, definition, *_),) = await query_texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
+        design = design_of(definition, self._usual_engine)
+        if not self.is_tidb:  # which has no triggers
+            has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
+            return replace(design, traits=(*design.traits, "triggers")) if has_trigger else design
+        return self._key.applied_to(design, definition)
+
+    def unmet_wish(self, design: Design | None) -> str:
+        return self._key.why_not_met(design) if self.is_tidb else ""
+
+    async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
+        """The statement is sent as text. TiDB 6.0 to 6.4 close the connection if an EXPLAIN is prepared."""
+        await connection.command("EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
+
+    def too_wide(self, count: int, length: int) -> str:
+        if count >= self._most_columns:
+            return f"a table has at most {self._most_columns - 1:,} fields"
+        if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER)):
+            return "InnoDB keeps a part of each field in the row, which must fit into half a page"
+        return ""
+
+    def usually_too_wide(self, count: int, length: int) -> str:
+        usual = copy.copy(self)
+        usual.learn("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
+        return usual.too_wide(count, length)
+
+    def too_large(self, size: int) -> str:
+        if 0 < self._tidb_row_bytes < size:
+            return f"a row in TiDB has at most {self._tidb_row_bytes:,}; raise tidb_txn_entry_size_limit"
+        if size > self.statement_bytes:
+            return f"the server takes {self.statement_bytes:,} at once; raise its max_allowed_packet"
+        return ""
+
+    def cost_of_width(self, count: int, length: int) -> str:
+        if self._fits_in_row(count, length + 1) or length * 10 > self._page_bytes:
+            return ""
+        return (
+            f"{count:,} fields of {length:,} bytes do not fit into a row of InnoDB, which moves some to pages of their "
+            f"own: each of these takes {self._page_bytes:,} bytes"
+        )
+
+    def _fits_in_row(self, count: int, each: int) -> bool:
+        """Whether ``count`` fields of ``each`` bytes fit into a row of InnoDB. A row has half a page. Its header has a
+        bit for each field, and with a usual key about 50 bytes more."""
+        return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
+
+    async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
+        """MySQL assumes that each value stays in the row with up to 40 bytes."""
+        in_row = min(length * self._character_bytes, _INNODB_NEVER_MOVED) + 1
+        if self._is_strict and not self._fits_in_row(count, in_row):
+            await _set_strict_mode(connection, "ON", count)  # it changes nothing, but needs the same right
+
+    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+        """The server checks rights when it prepares a statement. TiDB does so only when it runs one."""
+        assert isinstance(connection, MysqlConnection)
+        if self.is_tidb:
+            return True
+        try:
+            await (await connection.library.prepare(self.definition(table, (), ""))).close()
+        except MySQLError as error:
+            if error.args[0] not in (ER.TABLEACCESS_DENIED_ERROR, ER.DBACCESS_DENIED_ERROR):
+                raise
+            return False
+        return True
+
+    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
+        """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
+        needs_moving = not self._fits_in_row(len(fields), length + 1)
+        as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key.option)
+        if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _create_if_fits(connection, as_in_go):
+            return
+        long_type = "LONGTEXT"
+        if needs_moving and length <= _INNODB_NEVER_MOVED:
+            long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
+        definition = self.definition(table, fields, long_type, self._key.option)
+        if await _create_if_fits(connection, definition):
+            return
+        await _set_strict_mode(connection, "OFF", len(fields))
+        await connection.command(definition)
+
+
+async def _name_session(connection: MysqlConnection, who_am_i: str) -> None:
+    for (answer,) in await query_texts(connection, who_am_i):
+        connection.session = session_name(str(answer), connection.library.thread_id())
+
+
+async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:
+    try:
+        await connection.command(f"SET SESSION innodb_strict_mode = {value}")
+    except MySQLError as error:
+        raise NotSupportedError(
+            f"MySQL takes {count:,} such fields only without innodb_strict_mode, and the user may not turn "
+            "that off; grant SESSION_VARIABLES_ADMIN, or lower fieldcount"
+        ) from error
+
+
+async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
+    """Create a table, unless its rows would be too wide."""
+    try:
+        await connection.command(definition)
+    except MySQLError as error:
+        if error.args[0] not in (ER.TOO_BIG_FIELDLENGTH, ER.TOO_BIG_ROWSIZE):
+            raise
+        return False
+    return True
+
+
+def _column(kind: str, *, is_required: bool) -> Column:
+    """Describe a column by its type. The server itself takes the padding from a CHAR."""
+    text = _TEXT_TYPE.match(kind)
+    if text is None:
+        return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
+    length = int(text["length"]) if text["length"] else _TEXT_BYTES.get(text["size"])
+    return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "binary", is_required=is_required)
+
+
+def server_name(version: str) -> str:
+    """The product and its version, from the answer to ``VERSION()``."""
+    if "-TiDB-" in version:
+        return f"TiDB {version.partition('-TiDB-')[2]}"
+    if "-MariaDB" in version:
+        return f"MariaDB {version.partition('-MariaDB')[0]}"
+    return f"MySQL {version}"
+
+
+class MysqlPath(SqlPath):
+    codec: ClassVar[str] = "mysql"
+    _dialect: _Mysql
+
+    def __init__(self, driver: SqlDriver) -> None:
+        super().__init__(driver)
+        self._failures: Counter[int] = Counter()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        """After a failure, the connection tries the next server."""
+        addresses = self._dialect.addresses
+        host, port = addresses[(number + self._failures[number]) % len(addresses)]
+        self._failures[number] += 1
+        with self._dialect.trying(host, port):
+            await wire.connect(self._dialect.socket or (host, port))
+            session = await log_in(wire, self._dialect, host, who_am_i=self._dialect.who_am_i)
+        del self._failures[number]
+
+        def cancel_call(kept: socket.socket | None) -> None:
+            if kept is not None:
+                kept.close()
+            self._dialect.kill(host, port, session)
+
+        wire.cancel_call = cancel_call
+        return ()
+
+
+class MysqlDriver(SqlDriver):
+    _ycsbpy_capabilities = replace(
+        SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True, may_be_tidb=True
+    )
+    name: ClassVar[str] = "mysql"
+    own_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
+    properties: ClassVar[Sequence[Property]] = (
+        *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
+        Property("mysql.socket", Kind.PATH, None, "The server's Unix socket. It replaces mysql.host and mysql.port."),
+        Property(
+            "mysql.force_index", Kind.BOOL, "true", "Tell reads and scans to use the primary key.", tools=(Tool.GO,)
+        ),
+        Property(
+            "tidb.instances",
+            Kind.LIST,
+            None,
+            "Addresses of several servers, which get connections in turn. They replace mysql.host and mysql.port.",
+            tools=(Tool.GO,),
+            example="10.0.0.1:4000,10.0.0.2:4000",
+        ),
+        Property(
+            "tidb.cluster_index",
+            Kind.BOOL,
+            "true",
+            "Whether a new table in TiDB gets a clustered primary key. With false, it usually gets one too: the server "
+            "decides.",
+            tools=(Tool.GO,),
+        ),
+    )
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(_Mysql(config), config)
+
+    @property
+    def is_tidb(self) -> bool:
+        """Known when the driver is open."""
+        return isinstance(self.dialect, _Mysql) and self.dialect.is_tidb
+
+    async def rows_after(self, statements: Sequence[str], query: str) -> Sequence[Sequence[Any]]:
+        """Run statements that may take long, and then a query on the same connection. Raises ``ClusterError``."""
+
+        async def work(connection: SqlConnection) -> Sequence[Sequence[Any]]:
+            for sql in statements:
+                await connection.command(sql)
+            return await query_texts(connection, query)
+
+        return await self._catalog.work_on_whole(work)
+
+    async def _identify(self) -> str:
+        dialect, ask = self.dialect, self._catalog.optional.ask
+        assert isinstance(dialect, _Mysql)
+        await ask("the session's state", dialect.correct_sessions)
+        server = await super()._identify()
+        await ask("the session's number", dialect.name_session)
+        await ask("the server's limits", dialect.read_limits)
+        return server
+
+    async def reading(self) -> Reading:
+        def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
+            return self._rows_if_allowed(self._spare, lambda connection: query_texts(connection, sql))
+
+        assert isinstance(self.dialect, _Mysql)
+        if self.dialect.is_tidb:
+            from ycsbpy.databases.tidb.counters import read_tidb
+
+            table = self.statements.layout(self._table).name.name
+            return await read_tidb(query, self.dialect.address, table, SampleConnection(self._calls, self._spare))
+        reading = await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
+        if reading.setup is None:  # it is neither MySQL nor MariaDB
+            return reading
+        return replace(reading, sampler=mysql_sampler(self._calls, self._spare))

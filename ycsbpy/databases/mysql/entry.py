@@ -1,0 +1,34 @@
+"""The names and URLs of MySQL, MariaDB and TiDB."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.sql.urls import read_url
+from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+
+if TYPE_CHECKING:
+    from ycsbpy.config.database_url import DatabaseUrl
+
+__all__ = ["MYSQL"]
+
+
+def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
+    return read_url(url, [url.address])
+
+
+MYSQL = ServerEntry(
+    name="mysql",
+    aliases=("tidb", "mariadb"),
+    title="MySQL, MariaDB and TiDB",
+    driver="ycsbpy.databases.mysql.driver:MysqlDriver",
+    libraries=("asyncmy", "cryptography"),
+    extra=("asyncmy>=0.3", "cryptography>=42"),
+    url=UrlForm(
+        schemes=("mysql", "tidb"),
+        example="mysql://USER@HOST/DATABASE",
+        read=_read_mysql_url,
+        defaults={"tidb": {"port": "4000"}},  # the bare name tidb has 3306, as in go-ycsb
+    ),
+    other_names=("jdbc", "sql", "percona", "vitess"),
+)

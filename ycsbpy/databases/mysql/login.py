@@ -1,0 +1,159 @@
+"""The login of the native engine's connections to MySQL, MariaDB and TiDB, and the remedies for logins that fail on
+either path. asyncmy computes the hashes."""
+
+from __future__ import annotations
+
+import struct
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from asyncmy import auth
+from asyncmy.constants import CLIENT, COMMAND, ER
+
+from ycsbpy.databases.mysql.cancel import SessionName, session_name
+from ycsbpy.databases.mysql.session import set_up
+from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.server_entry import install_command
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.sql.dialect import Dialect
+
+__all__ = ["log_in", "with_remedy"]
+
+_NEEDED = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
+_FOR_PROCEDURES = CLIENT.MULTI_RESULTS | CLIENT.PS_MULTI_RESULTS
+_WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS | _FOR_PROCEDURES
+"""With ``FOUND_ROWS``, an update that changes nothing has still found its record."""
+_UTF8MB4, _LONGEST_PACKET = 45, 1 << 30
+_OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
+_IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
+_TWO_BYTES_OF_LENGTH = b"\xfc"
+_NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
+_hashes: Any = auth
+_SCRAMBLES = {_NATIVE: _hashes.scramble_native_password, _SHA2: _hashes.scramble_caching_sha2}
+
+
+class _ServerError(ConnectionError):
+    def __init__(self, packet: bytes) -> None:
+        has_sqlstate = packet[3:4] == b"#"
+        super().__init__(packet[9 if has_sqlstate else 3 :].decode(errors="replace"))
+        self.number = int.from_bytes(packet[1:3], "little")
+        self.sqlstate = packet[4:9].decode(errors="replace") if has_sqlstate else ""
+
+
+class _Packets:
+    def __init__(self, wire: Wire) -> None:
+        self._wire = wire
+        self._sequence = 0
+
+    async def receive(self) -> bytes:
+        """Raises ``ConnectionError`` for an error of the server."""
+        header = await self._wire.receive(4)
+        self._sequence = (header[3] + 1) % 256
+        packet = await self._wire.receive(int.from_bytes(header[:3], "little"))
+        if packet.startswith(_ERROR):
+            raise _ServerError(packet)
+        return packet
+
+    async def send(self, packet: bytes) -> None:
+        await self._wire.send(struct.pack("<I", self._sequence << 24 | len(packet)) + packet)
+        self._sequence += 1
+
+    async def ask(self, packet: bytes) -> bytes:
+        await self.send(packet)
+        return await self.receive()
+
+    async def command(self, sql: str) -> bytes:
+        self._sequence = 0
+        return await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode())
+
+    async def short_text(self, sql: str) -> str:
+        """The answer to a query that has one row, with one text of less than 64 KiB."""
+        await self.command(sql)
+        _column, _end, row, _end = [await self.receive() for _ in range(4)]
+        return row[3 if row.startswith(_TWO_BYTES_OF_LENGTH) else 1 :].decode(errors="replace")
+
+
+async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> SessionName | None:
+    """Log in. With the query ``who_am_i``, return what is needed to cancel the session's statements."""
+    login, packets = dialect.login, _Packets(wire)
+    number, offered, salt, plugin = _read_greeting(await packets.receive())
+    if offered & _NEEDED != _NEEDED:
+        raise NeedsPythonError("the server's protocol is older than that of MySQL 5.5")
+    flags = _NEEDED | _WANTED | (0 if dialect.tls is None else CLIENT.SSL)
+    head = struct.pack("<IIB23x", flags, _LONGEST_PACKET, _UTF8MB4)
+    if dialect.tls is not None:
+        if not offered & CLIENT.SSL:
+            raise ConnectionError("it does not use TLS")
+        await packets.send(head)
+        await wire.start_tls(dialect.tls, host)
+
+    password = login.password.encode()
+    if plugin not in _SCRAMBLES:  # it is only the server's default, and the user may have another one
+        plugin = _NATIVE
+    proof = _SCRAMBLES[plugin](password, salt)
+    user, database = login.user.encode(), login.database.encode()
+    reply = await packets.ask(b"%s%s\0%c%s%s\0%s\0" % (head, user, len(proof), proof, database, plugin))
+    if reply.startswith(_SWITCH):
+        plugin, _, salt = reply[1:].partition(b"\0")
+        if plugin not in _SCRAMBLES:
+            raise NeedsPythonError(
+                f"the engine does not know the login {plugin[:64].decode(errors='replace')!r}",
+                "use a user with caching_sha2_password or mysql_native_password",
+            )
+        reply = await packets.ask(_SCRAMBLES[plugin](password, salt))
+    if plugin == _SHA2 and reply == _IS_CACHED:
+        reply = await packets.receive()
+    elif plugin == _SHA2 and reply == _NOT_CACHED:
+        reply = await _send_password(packets, password, salt, is_secure=dialect.tls is not None or bool(dialect.socket))
+
+    _status(reply)  # it must be an OK
+    await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
+    return session_name(await packets.short_text(who_am_i), number) if who_am_i else None
+
+
+def with_remedy(error: Exception, dialect: Dialect, server_version: str) -> str:
+    """The message for a failed login of asyncmy, if its own message hides the remedy; otherwise empty."""
+    if "pynacl" in str(error):
+        return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
+    is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
+    if is_denied and "-TiDB-" in server_version and dialect.login.password and dialect.tls is None:
+        # TiDB has no RSA key. It takes the request for one as a wrong password.
+        return (
+            f"{dialect.message(error)}; a user with caching_sha2_password needs TLS in TiDB: set mysql.sslmode=require"
+        )
+    return ""
+
+
+async def _status_after(packets: _Packets, dialect: Dialect, sql: str) -> int:
+    try:
+        return _status(await packets.command(sql))
+    except _ServerError as error:
+        if dialect.error_result(error.number, error.sqlstate, str(error)) is None:
+            raise
+        return 0
+
+
+async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_secure: bool) -> bytes:
+    if is_secure:
+        return await packets.ask(password + b"\0")
+    key = (await packets.ask(_ASK_FOR_KEY)).removeprefix(_MORE)
+    return await packets.ask(_hashes.sha2_rsa_encrypt(password, salt, key))
+
+
+def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
+    """The number of the connection, the server's capabilities, the salt, and the name of its usual login."""
+    _, _, rest = packet.partition(b"\0")  # after the version
+    if not packet.startswith(b"\x0a") or len(rest) < 31:
+        raise ConnectionError("it speaks another protocol")
+    number, salt, low, high, salt_length = struct.unpack_from("<I8sxH3xHB10x", rest)
+    end = 31 + max(13, salt_length - 8)
+    return number, high << 16 | low, salt + rest[31:43], rest[end:].partition(b"\0")[0]
+
+
+def _status(packet: bytes) -> int:
+    """The flags of an OK packet that counts no rows."""
+    if not packet.startswith(_OK) or len(packet) < 5:
+        raise ConnectionError("its answer to the login is not understood")
+    return int.from_bytes(packet[3:5], "little")

@@ -1,0 +1,269 @@
+"""The objects of a MySQL database, and how to tell each of them from a later one of the same name.
+
+MySQL has nothing that stays with a table and is never copied. So a table's identity has three signs:
+
+| Sign                         | Changes with                     | In a copy by ``CREATE TABLE … LIKE``  |
+| a random mark in the comment | nothing                          | the same                              |
+| the engine's number          | ``TRUNCATE``, a rebuilding ALTER | another; it needs the right PROCESS   |
+| the second of its creation   | each ``ALTER``, an index         | another, unless the copy is that fast |
+
+A table is the same if it has the mark and one of the other two. A view is the same if it has the same query. A routine,
+a trigger or an event must also have the same time of creation.
+"""
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
+
+from __future__ import annotations
+
+import hashlib
+import re
+import secrets
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.databases.sql.dialect import NOT_ALLOWED
+from ycsbpy.databases.sql.schema.objects import (
+    SHARED_KINDS,
+    Dependent,
+    Objects,
+    SessionState,
+    drop_in_turns,
+    drop_text,
+    key_of,
+    name_parts,
+)
+from ycsbpy.drivers.own_tables import DatabaseObject
+from ycsbpy.errors import ClusterError
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+__all__ = ["MysqlObjects", "only_mark"]
+
+_MARK = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
+_VIEW = "a view"
+_OF_TABLES = "FROM information_schema.tables"
+_NUMBER_QUERIES = (
+    "SELECT name, table_id FROM information_schema.innodb_tables WHERE name LIKE CONCAT(?, '/%')",  # MySQL 8
+    "SELECT name, table_id FROM information_schema.innodb_sys_tables WHERE name LIKE CONCAT(?, '/%')",  # MariaDB, 5.7
+    "SELECT CONCAT(table_schema, '/', table_name), tidb_table_id FROM information_schema.tables WHERE table_schema = ?",
+)
+_CREATED = "CAST(UNIX_TIMESTAMP(created) AS CHAR)"
+"""The library cannot read a number with a fraction."""
+_LISTS = {
+    "function": f"""SELECT routine_type, routine_name, '', {_CREATED}, routine_definition
+        FROM information_schema.routines WHERE routine_schema = ?""",
+    "trigger": f"""SELECT 'trigger', trigger_name, event_object_table, {_CREATED}, action_statement
+        FROM information_schema.triggers WHERE trigger_schema = ?""",
+    "event": """SELECT 'event', event_name, '', '', event_definition
+        FROM information_schema.events WHERE event_schema = ?""",
+    "index": """SELECT 'index', index_name, table_name, '', GROUP_CONCAT(column_name ORDER BY seq_in_index)
+        FROM information_schema.statistics WHERE table_schema = ? GROUP BY index_name, table_name""",
+    "schema": "SELECT 'schema', schema_name, '', '', '' FROM information_schema.schemata WHERE schema_name = ?",
+    "placement": """SELECT 'placement policy', policy_name, '', policy_id, ''
+        FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB's, which belong to no database
+}
+"""For each family but tables: the kind, the name, the table, and two signs of the identity."""
+_FOREIGN_KEYS = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
+    referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
+
+
+class _Signs(NamedTuple):
+    """The parts of an identity; one that is not known is empty. The ``number`` of a view is a hash of its query."""
+
+    mark: str
+    number: str = ""
+    created_s: str = ""
+
+    @classmethod
+    def parse(cls, identity: str) -> _Signs:
+        return cls(*identity.split("/", 2))
+
+
+class _ForeignKey(NamedTuple):
+    name: str
+    table: str
+    target: str
+    """Both tables are quoted, with their schemas."""
+
+
+def only_mark(identity: str) -> str:
+    """The identity without the signs that an ``ALTER`` changes, unless it has no other."""
+    mark = _Signs.parse(identity).mark
+    return mark if _MARK.fullmatch(mark) else identity
+
+
+class MysqlObjects(Objects):
+    families = frozenset({"table", *_LISTS})
+    _number_queries: Sequence[str] = _NUMBER_QUERIES
+    """Those that the server has not refused."""
+    _state: SessionState | None = None
+
+    async def session_state(self) -> SessionState:
+        if self._state is None:
+            [[database, mode]] = await self.rows("SELECT DATABASE(), @@sql_mode")
+            quotes = "'\"" if "NO_BACKSLASH_ESCAPES" in mode else '"' if "ANSI_QUOTES" in mode else ""
+            self._state = SessionState(database, (database,), quotes)
+        return self._state
+
+    async def places(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
+        """The database and the plain name for each of ``tables=``."""
+        database = (await self.session_state()).database if names else ""
+        parts = {name: [part.strip('"`') for part in name_parts(name)] for name in names}
+        return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
+
+    async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
+        places, folded = await self.places(names), self.dialect.folded
+        found: dict[tuple[str, str], DatabaseObject] = {}
+        for schema in {schema for schema, _ in places.values()}:
+            listed = await self._tables_in(schema, {table for there, table in places.values() if there == schema})
+            found |= {(schema, folded(each.name)): each for each in listed}
+        keys = {name: (schema, folded(table)) for name, (schema, table) in places.items()}
+        return {name: found[key] for name, key in keys.items() if key in found}
+
+    async def find(
+        self, families: Collection[str], names: Collection[str], schemas: Collection[str]
+    ) -> list[DatabaseObject]:
+        found, wanted = [], {name.lower() for name in names}
+        for schema in schemas:
+            found += await self._tables_in(schema, names) if "table" in families else []
+            for family in sorted(_LISTS.keys() & families & self.families):
+                rows = await self.optional_rows(f"each {family}", _LISTS[family], schema)
+                self.families -= {family} if rows is None else set()
+                found += [self._other_object(schema, *row) for row in rows or ()]
+        return [each for each in found if "" in wanted or each.name.lower() in wanted]
+
+    def _other_object(self, schema: str, kind: str, name: str, table: str, *signs: str) -> DatabaseObject:
+        parent = self._reference(schema, table) if table else ""
+        if kind in SHARED_KINDS:
+            schema, reference = "", self.dialect.quoted(name)
+        else:
+            reference = f"{self.dialect.quoted(name)} ON {parent}" if kind == "index" else self._reference(schema, name)
+        return DatabaseObject(kind.lower(), schema, name, reference, _checksum("/".join(signs)), table, parent)
+
+    async def _tables_in(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
+        """The tables, views and sequences with these names in any spelling."""
+        names = [] if "" in names else sorted(name.lower() for name in names)
+        chosen = "table_schema = ?" + (f" AND LOWER(table_name) IN ({self.dialect.marks(len(names))})" if names else "")
+        columns = "table_schema, table_name, table_type, table_comment, UNIX_TIMESTAMP(create_time)"
+        listed = await self.rows(f"SELECT {columns} {_OF_TABLES} WHERE {chosen}", schema, *names)
+        kinds, queries = {row[2] for row in listed}, {}
+        if "VIEW" in kinds:
+            sql = f"SELECT table_name, view_definition FROM information_schema.views WHERE {chosen}"
+            queries = {row[0]: row[1] for row in await self.rows(sql, schema, *names)}
+        numbers = await self._numbers(schema) if kinds - {"VIEW"} else {}
+        found = []
+        for found_in, name, table_type, comment, created_s in listed:
+            kind = table_type.lower() if table_type in ("VIEW", "SEQUENCE") else "table"
+            mark = _MARK.search(comment)
+            signs = _Signs(mark[0] if mark else "", numbers.get(f"{found_in}/{name}", ""), _whole(created_s))
+            if kind == "view":
+                signs = _Signs(_VIEW, _checksum(queries.get(name, "")))
+            found.append(DatabaseObject(kind, found_in, name, self._reference(found_in, name), "/".join(signs)))
+        return found
+
+    async def _numbers(self, schema: str) -> dict[str, str]:
+        while self._number_queries:
+            if (rows := await self.optional_rows(self._number_queries[0], self._number_queries[0], schema)) is not None:
+                return {row[0]: row[1] for row in rows}
+            self._number_queries = self._number_queries[1:]
+        return {}
+
+    def _reference(self, schema: str, name: str) -> str:
+        return f"{self.dialect.quoted(schema)}.{self.dialect.quoted(name)}"
+
+    async def same(self, noted: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+        same, doubtful = set(), {}
+        for key in present.keys() & noted.keys():
+            then, now = _Signs.parse(noted[key]), _Signs.parse(present[key])
+            has_only_mark = then == _Signs(then.mark)  # as version 0.4.0 has noted it
+            if then.mark != now.mark:
+                continue
+            if (then.number and then.number == now.number) or (now.mark == _VIEW and has_only_mark):
+                same.add(key)
+            elif now.mark != _VIEW and (has_only_mark or then.created_s == now.created_s):
+                doubtful[key] = now
+        copies = await self._possible_copies(doubtful.values())
+        return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
+
+    async def _possible_copies(self, tables: Iterable[_Signs]) -> set[_Signs]:
+        """Those that may be the copy of another table, which has their mark and is not younger."""
+        if not (marked := [signs for signs in tables if _MARK.fullmatch(signs.mark)]):
+            return set()
+        times: dict[str, list[int]] = {}
+        sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_OF_TABLES} WHERE table_comment LIKE ?"
+        for comment, created_s in await self.rows(sql, "%(ycsbpy %)"):
+            if mark := _MARK.search(comment):
+                times.setdefault(mark[0], []).append(int(_whole(created_s)))
+        return {each for each in marked if sum(time <= int(each.created_s) for time in times.get(each.mark, ())) > 1}
+
+    async def add_marks(self, objects: Iterable[DatabaseObject]) -> bool:
+        """A view has no comment, and a user may lack the right to write one."""
+        tables = {each.reference: each for each in objects if each.kind == "table"}
+        for schema in {each.schema for each in tables.values()}:
+            names = [each.name for each in tables.values() if each.schema == schema]
+            chosen = f"table_schema = ? AND table_name IN ({self.dialect.marks(len(names))})"
+            for name, comment in await self.rows(
+                f"SELECT table_name, table_comment {_OF_TABLES} WHERE {chosen}", schema, *names
+            ):
+                if self._reference(schema, name) in tables:
+                    await self._add_mark(self._reference(schema, name), comment)
+        return bool(tables)
+
+    async def _add_mark(self, table: str, comment: str) -> None:
+        plain = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
+        marked = f"{plain} (ycsbpy {secrets.token_hex(6)})".strip()
+        sql = f"ALTER TABLE {table} COMMENT = '{marked}'"
+        await self._catalog.ask(lambda connection: connection.command(sql), NOT_ALLOWED)
+
+    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
+        """A view keeps no table on MySQL. It works again when the table is back."""
+        tables = {each.reference for each in objects if each.kind == "table"}
+        keys = [key for key in await self._foreign_keys_to(tables) if key.table not in tables]
+        found = [Dependent(f"the foreign key {key.name} of the table {key.table}", True) for key in keys]
+        schemas, ours = [each.name for each in objects if each.kind == "schema"], set(map(key_of, objects))
+        inside = await self.find({"table", "function", "event"}, [""], schemas)
+        return found + [Dependent(str(each), False) for each in inside if key_of(each) not in ours]
+
+    async def _foreign_keys_to(self, tables: Collection[str]) -> list[_ForeignKey]:
+        rows = await self.optional_rows("the foreign keys", _FOREIGN_KEYS) if tables else None
+        keys = (
+            _ForeignKey(name, self._reference(schema, table), self._reference(*target))
+            for schema, table, name, *target in rows or ()
+        )
+        return [key for key in keys if key.target in tables]
+
+    async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
+        """MariaDB cannot drop tables that refer to each other, so they lose their foreign keys first. Switching off
+        the check instead would also pass over a foreign key that the user cannot see."""
+        refusals: list[ClusterError] = []
+
+        async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
+            try:
+                await self._catalog.command_on_whole(drop_text(group, if_exists=group[0].kind != "index"))
+            except ClusterError as error:
+                if not isinstance(error.__cause__, Exception) or self.dialect.refusal(error.__cause__) is None:
+                    raise
+                refusals.append(error)
+                return False
+            return True
+
+        rest = await drop_in_turns([each for each in objects if each.kind not in SHARED_KINDS], try_to_drop)
+        tables = {each.reference for each in rest}
+        keys = await self._foreign_keys_to(tables)
+        if keys and all(key.table in tables for key in keys):
+            for key in keys:
+                sql = f"ALTER TABLE {key.table} DROP FOREIGN KEY {self.dialect.quoted(key.name)}"
+                await self._catalog.command_on_whole(sql)
+            rest = await drop_in_turns(rest, try_to_drop)
+        if rest:
+            raise refusals[-1]
+        for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
+            if each.kind in SHARED_KINDS and not await self.dependents([each]):  # a database would take these along
+                await try_to_drop([each])
+
+
+def _checksum(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def _whole(seconds: str) -> str:
+    return seconds.partition(".")[0] or "0"

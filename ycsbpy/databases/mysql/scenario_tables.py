@@ -1,0 +1,57 @@
+"""The tables and views that a scenario creates on MySQL, MariaDB and TiDB."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.mysql.objects import MysqlObjects, only_mark
+from ycsbpy.databases.sql.schema.objects import name_parts
+from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, ask_as_client
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.drivers.sessions import Sessions
+
+__all__ = ["MysqlTables"]
+
+
+class MysqlTables(SqlTables):
+    _objects_class = MysqlObjects
+
+    def lasting_identity(self, identity: str) -> str:
+        return only_mark(identity)
+
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        """MariaDB would keep a table that comes before one that refers to it."""
+        statement = await super().drop_statement(names)
+        if len(names) == 1:
+            return statement
+        return f"SET foreign_key_checks = 0; {statement}; SET foreign_key_checks = 1"
+
+    async def why_not_durable(self, names: Sequence[str]) -> str:
+        lacking = await self._rows("SELECT engine FROM information_schema.engines WHERE transactions <> 'YES'")
+        for name, engine in (await self._engines(names)).items():
+            if [engine] in lacking:
+                return f"the table {printable(name)} has the engine {engine}, which has no transactions"
+        return ""
+
+    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+        engines = await self._engines(names)
+        return len(engines) == len(names) and len(set(engines.values())) == 1
+
+    async def _engines(self, names: Sequence[str]) -> dict[str, str]:
+        places, folded = await cast("MysqlObjects", self._objects).places(names), self._dialect.folded
+        engines: dict[str, str] = {}
+        for schema in {schema for schema, _ in places.values()}:
+            wanted = {folded(table): name for name, (there, table) in places.items() if there == schema}
+            sql = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema = ? AND table_name IN "
+            rows = await self._rows(f"{sql}({self._dialect.marks(len(wanted))})", schema, *wanted)
+            engines |= {wanted[folded(table)]: engine for table, engine in rows if folded(table) in wanted}
+        return engines
+
+    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+        [(database,)] = await ask_as_client(clients, "SELECT DATABASE()")
+        has_left = (database or "") != (await self._objects.session_state()).database
+        return [name for name in names if has_left and len(name_parts(name)) == 1]

@@ -1,0 +1,109 @@
+"""What our sessions in MySQL and MariaDB are doing. Any user may see that for the sessions of the same user.
+
+These servers show no name for a session, and workers do not know each other's sessions. So a session of our user in our
+database counts as ours once it was seen with a prepared statement, which shells and most scripts never send.
+
+The list of processes shows a wait for a row like work. InnoDB tells these waits and their holders, but only with the
+privilege ``PROCESS``. Without it, the counter ``lock_s`` still has their time.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.common.sampler import Look, Sampler, Seen, without_values
+from ycsbpy.databases.sql.sample_connection import SampleConnection
+from ycsbpy.drivers.catalog import NOTES
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.waits import LOCKS, Activity
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.sql.dialect import SqlConnection
+
+__all__ = ["SESSIONS", "look_of", "mysql_sampler"]
+
+_PAUSE_S = 0.25
+_MOST_WAITERS = 64
+"""InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
+SESSIONS = """SELECT id, command, state, LEFT(info, 300) FROM information_schema.processlist
+WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""
+_ROW_LOCKS = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
+WHERE trx_state = 'LOCK WAIT' OR trx_id IN ({blocking}) ORDER BY trx_started"""
+_BLOCKING = (
+    "SELECT blocking_trx_id FROM information_schema.innodb_lock_waits",
+    "SELECT blocking_engine_transaction_id FROM performance_schema.data_lock_waits",  # since MySQL 8
+)
+_BY_STATE = {
+    "global read lock|backup lock|commit lock": Activity.GLOBAL_LOCK,
+    "metadata lock|table level lock|table flush": Activity.TABLE_LOCK,
+    "user lock": Activity.ADVISORY_LOCK,
+    "user sleep": Activity.SLEEP,
+    "semi-sync": Activity.REPLICA,
+    "commit|updating status": Activity.LOG,
+    "sending to client|writing to net": Activity.SENDING,
+}
+_OF_ENGINE = b"table level lock"
+"""Engines such as MyISAM take it for each statement."""
+_ALWAYS_UNPREPARED = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
+
+
+def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
+    connection = SampleConnection(calls, spare)
+    ours: set[int] = set()
+    lock_queries = [_ROW_LOCKS.format(blocking=blocking) for blocking in _BLOCKING]
+
+    async def row_locks() -> Sequence[Sequence[Any]]:
+        while lock_queries:
+            try:
+                return await connection.rows(lock_queries[0])
+            except ClusterError:  # the server lacks this table, or the user the privilege
+                del lock_queries[0]
+        return ()
+
+    async def look() -> Look:
+        sessions = await connection.rows(SESSIONS)
+        active = sum(text is not None for *_, text in sessions)
+        return look_of(sessions, await row_locks() if 0 < active <= _MOST_WAITERS else (), ours)
+
+    return Sampler(look, _PAUSE_S, close=connection.close)
+
+
+def look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], ours: set[int]) -> Look:
+    """The sample in the rows of ``SESSIONS`` and ``_ROW_LOCKS``. It adds to the sessions that are ``ours``."""
+    waiting = {number for number, waits in row_locks if waits}
+    activities: dict[int, Activity] = {}
+    found: Counter[tuple[Activity, str]] = Counter()
+    for number, *texts in sessions:
+        command, state, text = ((each or b"").decode(errors="replace") for each in texts)
+        if command == "Execute":
+            ours.add(number)
+        if (number in ours or _ALWAYS_UNPREPARED.match(text)) and NOTES not in text:
+            activities[number] = _activity(state.lower(), text, waits_for_row=number in waiting)
+            found[activities[number], without_values(text)] += 1
+    seen = [Seen(activity, text, count) for (activity, text), count in found.items()]
+    holder = next((number for number, waits in row_locks if not waits), None)
+    if Activity.RUNNING in activities.values() and any(_OF_ENGINE in (state or b"") for _, _, state, _ in sessions):
+        return Look(seen, Activity.RUNNING)
+    if holder is None or waiting.isdisjoint(activities):
+        return Look(seen)
+    if holder not in activities:
+        return Look(seen, Activity.FOREIGN, f"id {holder} in SHOW PROCESSLIST")
+    activity = Activity.IN_TRANSACTION if activities[holder] is Activity.IDLE else activities[holder]
+    return Look(seen, None if activity in LOCKS else activity)
+
+
+def _activity(state: str, text: str, *, waits_for_row: bool) -> Activity:
+    if not text:
+        return Activity.IDLE
+    known = next((activity for pattern, activity in _BY_STATE.items() if re.search(pattern, state)), None)
+    if known and not (known is Activity.LOG and text.upper().startswith("SELECT")):  # queries pass these states too
+        return known
+    if text.upper() == "COMMIT":
+        return Activity.LOG
+    return Activity.ROW_LOCK if waits_for_row else Activity.RUNNING

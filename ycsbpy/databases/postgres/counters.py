@@ -1,0 +1,141 @@
+"""The settings and counters of PostgreSQL. Any user may read them.
+
+A session publishes its counts at most once a second, and those of its last second only ten seconds later. So a phase
+can get counts of the work before it. The numbers of transactions that write are taken without delay.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.common.watcher import EVERYTHING, Reading, Sample, Table, chosen, translated
+from ycsbpy.measure.server_facts import Setup
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    Query = Callable[..., Awaitable[Sequence[Sequence[Any]]]]
+    """Returns the rows of a query with parameters; none if the server refuses it."""
+
+__all__ = ["PUBLISH", "read_postgres"]
+
+PUBLISH = "SELECT pg_stat_force_next_flush()"
+"""Makes a session publish its counts, since PostgreSQL 15."""
+
+_COUNTERS: Table = {
+    "uptime": ("uptime_s", 1),
+    "transactions": ("requests", 1),
+    "next_xid": ("writes", 1),
+    "pages": ("pages", 1),
+    "blks_read": ("misses", 1),
+    "blk_read_time": ("miss_s", 1e-3),
+    "deadlocks": ("deadlocks", 1),
+    "indexed_rows": ("indexed_rows", 1),
+    "changed_rows": ("changed_rows", 1),
+    "temp_bytes": ("temporary_bytes", 1),
+    "wal_sync": ("syncs", 1),
+    "wal_sync_time": ("sync_s", 1e-3),
+}
+_CACHE = "shared_buffers"
+_SETTINGS = (_CACHE, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
+_OTHERS = (
+    *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
+    *("track_io_timing", "track_wal_io_timing"),
+)
+_OF_SESSION = (
+    "SELECT name, current_setting(name) FROM pg_catalog.pg_settings WHERE name = ANY(string_to_array($1, ' '))"
+)
+_OF_DATABASE = """SELECT extract(epoch FROM now() - pg_postmaster_start_time()) AS uptime,
+concat(inet_server_addr(), ':', inet_server_port()) AS place,
+(SELECT sum(xact_commit + xact_rollback) FROM pg_catalog.pg_stat_database) AS transactions,
+CASE WHEN NOT pg_is_in_recovery() THEN txid_snapshot_xmax(txid_current_snapshot()) END AS next_xid,
+blks_hit + blks_read AS pages, blks_read, blk_read_time, deadlocks, temp_bytes,
+tup_updated + tup_deleted AS changed_rows
+FROM pg_catalog.pg_stat_database WHERE datname = current_database()"""
+_HELPERS = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
+WHERE usesysid IS NULL AND datid IS NULL"""
+"""The checkpointer and its like, whose ids any user may see. A recovery from a crash replaces them all."""
+_PARTS = """WITH RECURSIVE tree AS (SELECT to_regclass($1)::oid AS oid
+UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)"""
+"""The table and its partitions. Finding them waits for no lock."""
+_STORAGE = f"""{_PARTS} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
+FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
+_LOGGED, _UNLOGGED = "rp", "ru"
+"""The storage of ordinary tables. Views and foreign tables pass their writes on."""
+_SCANS = """SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
+FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384
+GROUP BY 1 ORDER BY max(relpages) DESC, 1 LIMIT 2000"""
+"""The full scans of the largest tables that users have created."""
+_OF_INDEXES = """SELECT sum(pg_stat_get_tuples_returned(indexrelid)) AS indexed_rows FROM pg_catalog.pg_index
+WHERE indexrelid >= 16384"""
+_OF_LOG = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
+_OF_LOG_SINCE_18 = (
+    "SELECT sum(fsyncs) AS wal_sync, sum(fsync_time) AS wal_sync_time FROM pg_catalog.pg_stat_io WHERE object = 'wal'"
+)
+_LAG_S = 1.0
+
+
+async def read_postgres(query: Query, address: str, table: str, *, is_postgres: bool, has_pooler: bool) -> Reading:
+    """Read the server's settings and counters. ``table`` is quoted."""
+    if not is_postgres:
+        return Reading(gap=f"{EVERYTHING} (only those of PostgreSQL itself are known)")
+    rows = await query(_OF_SESSION, " ".join((*_SETTINGS, *_OTHERS)))
+    settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
+    if "fsync" not in settings:
+        return Reading(gap=f"{EVERYTHING} (the user may not read pg_settings)")
+    version = int(settings["server_version_num"]) // 10_000
+    values = await _row(query, _OF_DATABASE)
+    gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
+    storage = (await _row(query, _STORAGE, table)).get("storage") or ()
+    setup = _setup(settings, set(storage))
+    if "track_wal_io_timing" in settings:  # since 14
+        values |= await _row(query, _OF_LOG if version < 18 else _OF_LOG_SINCE_18)
+    counters = translated(_COUNTERS, values | await _row(query, _OF_INDEXES))
+    for name, scans, rows in await query(_SCANS):
+        shown = name.decode(errors="replace")
+        counters |= {f"full_scans:{shown}": scans, f"scanned_rows:{shown}": rows}
+    if settings.get("track_wal_io_timing") != "on":
+        counters.pop("sync_s", None)
+    if settings.get("track_io_timing") != "on":
+        counters.pop("miss_s", None)
+    if has_pooler:  # its sessions can hold counts of any earlier client
+        counters.pop("requests", None)
+    helpers = (await _row(query, _HELPERS)).get("helpers") or ()
+    sample = Sample(counters, str(values.get("place")), processes=frozenset(helpers))
+    return Reading({address: sample}, setup, gap, lag_s=_LAG_S, cache_setting=_CACHE)
+
+
+async def _row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
+    rows = await query(f"SELECT row_to_json(found)::text FROM ({sql}) AS found", *parameters)  # noqa: S608  constants
+    return dict(json.loads(rows[0][0])) if rows else {}
+
+
+def _setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
+    """When a write is acknowledged. ``settings`` are those of a session like the clients', so they include what the
+    role, the database and ``pg.options`` have set."""
+    others = chosen(_SETTINGS, settings)
+    if storage == {_UNLOGGED}:
+        return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
+    if storage != {_LOGGED}:
+        return Setup(settings=others)
+    deciding = chosen(["fsync", "synchronous_commit"], settings)
+    level = settings["synchronous_commit"]
+    syncs = settings["fsync"] == "on" and level != "off"
+    if not (standbys := _awaited_standbys(settings)):
+        return Setup(syncs, copies=1, write_settings=deciding, settings=others)
+    deciding |= chosen(["synchronous_standby_names"], settings)
+    if level == "remote_write":
+        return Setup(syncs, copies=1 + standbys, write_settings=deciding, settings=others, only_leader_syncs=syncs)
+    # The standbys may sync although this server does not.
+    return Setup(syncs or None, copies=1 + standbys, write_settings=deciding, settings=others)
+
+
+def _awaited_standbys(settings: Mapping[str, str]) -> int:
+    """For how many standbys a commit waits."""
+    names = settings.get("synchronous_standby_names", "").strip()
+    if not names or settings["synchronous_commit"] in ("off", "local") or settings.get("max_wal_senders") == "0":
+        return 0
+    number = re.match(r"(?:(?:any|first)\s+)?(\d+)\s*\(", names, re.IGNORECASE)
+    return int(number[1]) if number else 1

@@ -1,0 +1,68 @@
+"""Finds what the owner has given a table of PostgreSQL. The query reads only catalogs, so it waits for no lock."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.sql.layout import Design
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ycsbpy.databases.sql.dialect import SqlConnection
+
+__all__ = ["read_design"]
+
+_FACTS = """SELECT row_to_json(facts)::text FROM (SELECT
+(SELECT partstrat FROM pg_catalog.pg_partitioned_table WHERE partrelid = t.oid) AS partitioning,
+(SELECT count(*) FROM pg_catalog.pg_inherits WHERE inhparent = t.oid) AS children,
+ARRAY(SELECT relname FROM pg_catalog.pg_index JOIN pg_catalog.pg_class AS i ON i.oid = indexrelid
+    WHERE indrelid = t.oid AND NOT indisprimary ORDER BY 1) AS indexes,
+ARRAY(SELECT unnest(reloptions) FROM pg_catalog.pg_class WHERE oid IN (t.oid, t.reltoastrelid)
+    OR oid IN (SELECT indexrelid FROM pg_catalog.pg_index WHERE indrelid = t.oid AND indisprimary)) AS options,
+(SELECT spcname FROM pg_catalog.pg_tablespace WHERE oid = reltablespace) AS tablespace,
+(SELECT amname FROM pg_catalog.pg_am WHERE oid = relam AND amname <> 'heap') AS "access method",
+relpersistence = 'u' AS "UNLOGGED",
+EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE inhrelid = t.oid) AS "a parent table",
+EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE t.oid IN (conrelid, confrelid) AND contype IN ('c', 'f'))
+    AS "constraints",
+EXISTS (SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = t.oid AND tgconstraint = 0) AS "triggers",
+EXISTS (SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = t.oid) AS "rules",
+relrowsecurity AS "row security",
+relreplident <> 'd' AS "a replica identity",
+EXISTS (SELECT FROM pg_catalog.pg_publication_rel WHERE prrelid = t.oid) AS "a publication",
+EXISTS (SELECT FROM pg_catalog.pg_attribute AS a JOIN pg_catalog.pg_type ON pg_type.oid = atttypid
+    WHERE attrelid = t.oid AND attnum > 0
+    AND (attstorage <> typstorage OR row_to_json(a)->>'attcompression' <> '')) AS "storage options of columns",
+relacl IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = t.oid AND attacl IS NOT NULL)
+    AS "grants",
+pg_get_userbyid(relowner) <> current_user AS "its owner",
+obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
+FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
+"""The name of each truth value is its text for the user."""
+_BELONGINGS = ("grants", "its owner", "comments")
+_PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
+
+
+async def read_design(connection: SqlConnection, table: str) -> Design:
+    """Ask the server for a table's design. ``table`` is quoted."""
+    ((text,),) = await connection.rows(_FACTS, [table])
+    facts = json.loads(text)
+    return Design(
+        traits=tuple(_traits(facts)),
+        belongings=tuple(name for name in _BELONGINGS if facts[name]),
+        counts_inserts=bool(facts["partitioning"]) or not facts["children"],
+    )
+
+
+def _traits(facts: Mapping[str, Any]) -> Iterator[str]:
+    if facts["partitioning"]:
+        yield f"{counted(facts['children'], 'partition')} by {_PARTITIONING[facts['partitioning']]}"
+    elif facts["children"]:
+        yield counted(facts["children"], "child table")
+    yield from (f"the index {name}" for name in facts["indexes"])
+    yield from dict.fromkeys(facts["options"])
+    yield from (f"the {kind} {facts[kind]}" for kind in ("tablespace", "access method") if facts[kind])
+    yield from (name for name, value in facts.items() if value is True and name not in _BELONGINGS)

@@ -1,0 +1,419 @@
+"""PostgreSQL and CockroachDB, through asyncpg."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import secrets
+import string
+import struct
+from contextlib import nullcontext
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
+
+import asyncpg
+
+from ycsbpy.config.masking import safe_text
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.postgres.cancel import PostgresLeftover
+from ycsbpy.databases.postgres.counters import PUBLISH, read_postgres
+from ycsbpy.databases.postgres.design import read_design
+from ycsbpy.databases.postgres.hosting import SIGNS, as_hosted
+from ycsbpy.databases.postgres.hosts import Hosts
+from ycsbpy.databases.postgres.login import TO_PRIMARY, Handshake
+from ycsbpy.databases.postgres.properties import PROPERTIES
+from ycsbpy.databases.postgres.settings import PostgresSettings
+from ycsbpy.databases.postgres.stream import connect_library, detach_socket
+from ycsbpy.databases.postgres.waits import postgres_sampler
+from ycsbpy.databases.sql.dialect import (
+    NO_TABLE,
+    NOT_ALLOWED,
+    STATEMENTS,
+    Dialect,
+    SqlConnection,
+    proves_failure,
+)
+from ycsbpy.databases.sql.driver import SqlDriver
+from ycsbpy.databases.sql.layout import Column, Design, KeyIndex
+from ycsbpy.databases.sql.native import SqlPath
+from ycsbpy.databases.sql.settings import KEY
+from ycsbpy.databases.sql.statements.parsing import POSTGRES
+from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.config.property_class import Property
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.watcher import Reading
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.postgres.login import Attempt
+    from ycsbpy.databases.sql.layout import TableName
+
+__all__ = ["Postgres", "PostgresDriver"]
+
+T = TypeVar("T")
+
+_LONGEST_VARCHAR = 10 * 2**20
+_MOST_COLUMNS = 1600
+_LONGEST_NAME = 63
+_ROW_BYTES = 8160 - 48
+"""What a page has for the fields of a row, beside its header and a usual key."""
+_NEVER_MOVED, _POINTER = 23, 18
+"""Longer values can leave their row, and a pointer stays."""
+_TEXT_TYPE = re.compile(
+    r"(?P<name>text|bytea|character varying|character|bpchar)(?:\((?P<length>[0-9]+)\))?(?: COLLATE .*)?"
+)
+_IDENTITY = "SELECT version(), pg_backend_pid(), current_setting('transaction_read_only')"
+_NAME_IN_LOGIN = "SELECT setting FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client'"
+_COLUMNS = (
+    "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull AND NOT atthasdef AND attidentity::text = '' "
+    "FROM pg_catalog.pg_attribute WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped"
+)
+_UNIQUE_KEYS = (
+    "SELECT indisprimary FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute "
+    "ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = $1::text::regclass AND attname::text = $2 "
+    "AND indisunique AND indimmediate AND indisvalid AND indnkeyatts = 1 AND indpred IS NULL"
+)
+_MAY_CREATE = "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
+_NAMES_CATALOG = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
+_ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
+_CLOSING = ("08", "57P")
+"""The server ends the connection after these."""
+_LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
+
+
+class _Connection(SqlConnection):
+    """A connection of asyncpg, with its prepared statements. A pooler lends one session of the server to many clients.
+    So a statement has either no name, and is sent with each call, or a name that no other statement anywhere has."""
+
+    def __init__(self, library: Any, attempt: Attempt, *, names_statements: bool) -> None:
+        self._library, self._attempt = library, attempt
+        self._protocol = library._protocol  # noqa: SLF001  no public way to the key for cancelling
+        self._cancel_key = struct.pack(">ii", library.get_server_pid(), self._protocol.backend_secret)
+        self._names_statements = names_statements
+        self._statements: dict[str, Any] = {}
+
+    async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
+        if reads_the_leader():
+            sql = _for_primary(sql)
+        statement = self._statements.get(sql) or await self._prepare(sql)
+        try:
+            rows: Sequence[Sequence[Any]] = await statement.fetch(*parameters)
+        except asyncpg.InvalidCachedStatementError:  # the table was made anew, with other columns
+            del self._statements[sql]
+            raise
+        self.check_committed()
+        return rows
+
+    async def change(self, sql: str, parameters: Sequence[object]) -> int:
+        await self.rows(sql, parameters)
+        return int(self._statements[sql].get_statusmsg().rpartition(" ")[2])
+
+    async def command(self, sql: str) -> None:
+        await self._library.execute(sql)
+
+    async def _prepare(self, sql: str) -> Any:
+        if len(self._statements) >= STATEMENTS:
+            del self._statements[next(iter(self._statements))]
+        name = f"ycsbpy_{secrets.token_hex(12)}" if self._names_statements else ""
+        statement = self._statements[sql] = await self._library.prepare(sql, name=name)
+        return statement
+
+    def is_in_transaction(self) -> bool:
+        return self._library.is_in_transaction()  # type: ignore[no-any-return]
+
+    def announced_process(self) -> int:
+        """The number of the server's process, according to the login. A proxy may invent one."""
+        return self._library.get_server_pid()  # type: ignore[no-any-return]
+
+    def leftover(self, settings: PostgresSettings) -> PostgresLeftover | None:
+        """The statement of a call that was given up; ``None`` if its answer has come at the last moment."""
+        if not self.is_open():
+            return PostgresLeftover(settings, self._attempt, self._cancel_key, None)
+        if not self._protocol._is_cancelling():  # noqa: SLF001  no public way
+            return None
+        return PostgresLeftover(settings, self._attempt, self._cancel_key, detach_socket(self._library))
+
+    async def leave(self) -> None:
+        await self._library.close()
+
+    def abort(self) -> None:
+        self._library.terminate()
+
+    def is_open(self) -> bool:
+        return not self._library.is_closed()
+
+
+class Postgres(Dialect):
+    library = "asyncpg"
+    syntax = POSTGRES
+    most_parameters = 32767
+    analyze = "ANALYZE"
+    note_type = "TEXT"
+    find_schema = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
+
+    def __init__(self, config: Config) -> None:
+        self.settings = PostgresSettings.from_config(config)
+        super().__init__("pg", self.settings.login)
+        self.renewals = Renewals(["read_only_sqltransaction"])  # the name that error_result gives 25006
+        self.hosts = Hosts(self.settings, self.why_not)
+        self.seconds = self.hosts.seconds
+        self.address = ",".join(map(str, self.settings.servers))
+        self.place = f"pg at {self.address}"
+        self._prepare = config.text("pg.prepare")
+        self._is_cockroach, self._has_pages = False, True
+        self.names_statements = False
+
+    async def connect(self) -> SqlConnection:
+        return await self.log_in(self._connection)
+
+    async def log_in(self, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
+        """Make a connection of either path to the first host that fits. Raises ``ClusterError``, and
+        ``NeedsPythonError`` for the native engine."""
+        try:
+            connection = await self.hosts.connect(attempt)
+        except NeedsPythonError:
+            raise
+        except Exception as error:
+            raise ClusterError(f"cannot connect to {self.place}: {self.why_not(error)}") from error
+        assert self.hosts.latest is not None
+        self.tls = self.hosts.latest.tls
+        if not self.settings.spreads_load:
+            self.address = str(self.hosts.latest.server)
+        return connection
+
+    async def _connection(self, attempt: Attempt) -> SqlConnection:
+        library = await connect_library(self.settings, attempt)
+        for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
+            await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
+        connection = _Connection(library, attempt, names_statements=self.names_statements)
+        connection.place = f"pg at {attempt.server}"
+        return connection
+
+    def cancel_call(self, connection: SqlConnection) -> None:
+        assert isinstance(connection, _Connection)
+        if (leftover := connection.leftover(self.settings)) is not None:
+            self.cancellations.add(leftover)
+
+    def refusal(self, error: Exception) -> Result | None:
+        sqlstate = getattr(error, "sqlstate", None)
+        if not isinstance(error, asyncpg.PostgresError) or not sqlstate:
+            return None
+        return self.error_result(0, sqlstate, str(error))
+
+    def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
+        if sqlstate.startswith(_CLOSING):
+            return None
+        kind = asyncpg.PostgresError.get_message_class_for_sqlstate(sqlstate)
+        name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__.removesuffix("Error")).lower()
+        outcome = Outcome.FAILED if proves_failure(sqlstate) else Outcome.UNKNOWN
+        return Result(outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=safe_text(" ".join(message.split())))
+
+    async def identify(self, connection: SqlConnection) -> str:
+        assert isinstance(connection, _Connection)
+        ((version, process, read_only),) = await connection.rows(_IDENTITY, [])
+        self.has_pooler = process != connection.announced_process() and not await self._keeps_session(connection)
+        self.names_statements = self._prepare == "always" or (self._prepare == "auto" and not self.has_pooler)
+        self.only_reads = read_only == b"on"
+        self._is_cockroach = version.startswith(b"CockroachDB")
+        self._has_pages = not self._is_cockroach and b"-YB-" not in version
+        if self._is_cockroach:
+            self.statement_bytes = 16 * 2**20
+        return server_name(safe_text(version.decode(errors="replace")))
+
+    async def _keeps_session(self, connection: SqlConnection) -> bool:
+        """Whether a proxy that has invented the key for cancelling gives each client a session of its own."""
+        name = self.settings.startup.get("application_name", "")
+        return await _has_got_our_login(connection, name) or await _is_pgpool(connection)
+
+    def begin_statements(self, level: str) -> Sequence[str]:
+        return [f"BEGIN ISOLATION LEVEL {level}"]
+
+    def folded(self, table: str) -> str:
+        """go-ycsb does not quote names, so the server takes them in lower case."""
+        return table.translate(_LOWER_CASE)
+
+    def column_name(self, name: str) -> str:
+        return self.folded(name)
+
+    def unpadded(self, column: str) -> str:
+        """A cast would keep the column's name, and ORDER BY would then sort without the index."""
+        return f"rtrim({column})"
+
+    def quoted(self, name: str) -> str:
+        return '"' + self.folded(name).replace('"', '""') + '"'
+
+    def mark(self, number: int) -> str:
+        return f"${number}"
+
+    def key_type(self, length: int) -> str:
+        """CockroachDB compares bytes anyway, and may not know the collation."""
+        return f"VARCHAR({length})" if self._is_cockroach else f'VARCHAR({length}) COLLATE "C"'
+
+    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+        changes = ", ".join(f"{name} = excluded.{name}" for name in others)
+        return f"ON CONFLICT ({', '.join(keys)}) DO UPDATE SET {changes}"
+
+    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        rows = await connection.rows(_COLUMNS, [self.qualified(table)])
+        return {name.decode(): _column(kind.decode(), is_required=required) for name, kind, required in rows}
+
+    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
+        rows = await connection.rows(_UNIQUE_KEYS, [self.qualified(table), KEY.lower()])
+        return KeyIndex(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
+
+    async def design(self, connection: SqlConnection, table: TableName) -> Design:
+        return await read_design(connection, self.qualified(table))
+
+    def too_wide(self, count: int, length: int) -> str:
+        if self._is_cockroach:
+            return ""
+        if count >= _MOST_COLUMNS:
+            return f"a table has at most {_MOST_COLUMNS - 1:,} fields"
+        if self._has_pages and count * (length + 1 if length <= _NEVER_MOVED else _POINTER) > _ROW_BYTES:
+            return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
+        return ""
+
+    def too_large(self, size: int) -> str:
+        if self._is_cockroach or size <= self.statement_bytes:  # CockroachDB's limit can be raised
+            return ""
+        return f"the server takes {self.statement_bytes:,} at once; lower fieldcount or fieldlength"
+
+    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+        ((answer,),) = await connection.rows(_MAY_CREATE, [self.folded(table.schema)])
+        return answer is not False
+
+    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
+        value_type = f"VARCHAR({length})" if length <= _LONGEST_VARCHAR else "TEXT"
+        await connection.command(self.definition(table, fields, value_type))
+
+
+async def _has_got_our_login(connection: SqlConnection, name: str) -> bool:
+    """Whether the server's session has begun with our own login, which had this ``application_name``. A pooler logs in
+    by itself, and then sends ``SET`` for the name of each client."""
+    try:
+        rows = await connection.rows(_NAME_IN_LOGIN, [])
+    except asyncpg.PostgresError:
+        return False
+    return any(found == name.encode()[:_LONGEST_NAME] for (found,) in rows)
+
+
+async def _is_pgpool(connection: SqlConnection) -> bool:
+    """Whether the server is Pgpool-II, which announces the process of any of its servers. It is no pooler in our sense,
+    because each client keeps its sessions."""
+    try:
+        await connection.command("SHOW pool_version")
+    except asyncpg.PostgresError:
+        return False
+    return True
+
+
+def _for_primary(sql: str) -> str:
+    """The form of a query that Pgpool-II does not send to a standby. With ``allow_sql_comments`` it ignores the
+    comment, but it never balances a query that names a system catalog. The server does not evaluate that part."""
+    if sql.startswith("SELECT"):
+        return TO_PRIMARY + _NAMES_CATALOG + sql
+    return TO_PRIMARY + sql if sql.startswith("EXPLAIN") else sql
+
+
+def _column(kind: str, *, is_required: bool) -> Column:
+    text = _TEXT_TYPE.fullmatch(kind)
+    if text is None:
+        return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
+    length = int(text["length"]) if text["length"] else None
+    return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "character", is_required=is_required)
+
+
+def server_name(version: str) -> str:
+    """The product and its version, from the answer to ``version()``."""
+    return re.split(r" \(| on |,", version)[0]
+
+
+class PostgresPath(SqlPath):
+    codec: ClassVar[str] = "postgres"
+    _dialect: Postgres
+
+    def __init__(self, driver: SqlDriver) -> None:
+        super().__init__(driver)
+        self._is_check = reads_the_leader()  # the engine's threads and logins run in other contexts
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        """A check's reads name a catalog, as in ``_for_primary``. For the engine, they must begin with SELECT."""
+        answer = super().answer(topic, words)
+        if self._is_check and topic in ("read", "read_many"):
+            (query,) = answer
+            return (f"SELECT * FROM ({_NAMES_CATALOG}{query!s}) AS found",)  # noqa: S608  it is our own statement
+        return answer
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        settings = self._dialect.settings
+
+        async def log_in_by(attempt: Attempt) -> None:
+            if attempt.tls is not None and settings.beyond_engine:
+                raise NeedsPythonError(
+                    f"the engine's TLS cannot honour {settings.beyond_engine}", "leave that setting out"
+                )
+            handshake = Handshake(wire, settings, attempt)
+            request = await handshake.begin()
+            await handshake.authenticate(request, wire.native.peer_certificate)
+            await handshake.finish()
+            leftover = partial(PostgresLeftover, settings, attempt, handshake.cancel_key)
+            wire.cancel_call = lambda kept: self._dialect.cancellations.add(leftover(kept))
+
+        with reading_the_leader() if self._is_check else nullcontext():
+            await self._dialect.log_in(log_in_by)
+        return (f"ycsbpy_{secrets.token_hex(12)}_",)
+
+
+class PostgresDriver(SqlDriver):
+    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresPath)
+    name: ClassVar[str] = "pg"
+    own_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
+    properties: ClassVar[Sequence[Property]] = PROPERTIES
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(Postgres(config), config)
+
+    async def open(self) -> None:
+        """A pooler in session mode lets surplus connections wait for ever, so checks take only one."""
+        await super().open()
+        if self.dialect.has_pooler:
+            self._pool.size = 1
+
+    async def reading(self) -> Reading:
+        def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
+            return self._rows_if_allowed(self._spare, lambda connection: connection.rows(sql, parameters))
+
+        dialect = self.dialect
+        is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
+        if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
+            await self._publish_counts()
+        table = dialect.qualified((await self._written_table()).name)
+        has_pooler = dialect.has_pooler
+        reading = await read_postgres(query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler)
+        if not is_postgres:
+            return reading
+        if reading.setup is not None:
+            signs = [name.decode(errors="replace") for (name,) in await query(SIGNS)]
+            reading = replace(reading, setup=as_hosted(reading.setup, signs))
+        return replace(reading, sampler=postgres_sampler(self._calls, self._spare, has_pooler=has_pooler))
+
+    async def _publish_counts(self) -> None:
+        """Let the clients' idle sessions publish the counts of their last second."""
+
+        async def publish(connection: SqlConnection) -> Sequence[Sequence[Any]]:
+            await connection.command(PUBLISH)
+            return ()
+
+        idle = list(iter(self._pool.take_idle, None))
+        for connection in idle:
+            self._pool.give_back(connection)
+        await asyncio.gather(*(self._rows_if_allowed(self._pool, publish) for _ in idle), return_exceptions=True)
+        await self._tell_idle_sessions(PUBLISH)

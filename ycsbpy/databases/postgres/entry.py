@@ -1,0 +1,42 @@
+"""The names and URLs of PostgreSQL."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.config import IN_URL
+from ycsbpy.databases.postgres import libpq
+from ycsbpy.databases.sql.urls import read_url
+from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+
+if TYPE_CHECKING:
+    from ycsbpy.config.database_url import DatabaseUrl
+
+__all__ = ["POSTGRESQL"]
+
+
+def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
+    """PostgreSQL's URLs can have several hosts, empty options and old spellings. The result always has a host, which
+    is empty if the URL has none."""
+    written = read_url(url, url.address.split(","))
+    values = {name: value for name, value in written.items() if value or name in ("options", "password")}
+    if values.get("ssl") == "true":
+        del values["ssl"]
+        values.setdefault("sslmode", "require")
+    if "requiressl" in values:
+        values.setdefault("sslmode", "require" if values["requiressl"].startswith("1") else "prefer")
+        del values["requiressl"]
+    return {"host": ""} | libpq.with_ports_in_hosts(values, IN_URL)
+
+
+POSTGRESQL = ServerEntry(
+    name="pg",
+    aliases=("postgresql", "cockroach", "cdb"),
+    title="PostgreSQL and CockroachDB",
+    driver="ycsbpy.databases.postgres.driver:PostgresDriver",
+    libraries=("asyncpg",),
+    extra=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
+    url=UrlForm(schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url),
+    other_names=("jdbc", "sql", "postgres", "postgrenosql", "psql", "pgsql", "cockroachdb", "yugabyte", "yugabytedb"),
+    login_files=libpq.login_files,
+)

@@ -1,0 +1,129 @@
+"""The objects of a PostgreSQL database. The server numbers each of them, and can take a drop back."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, Dependent, Objects, SessionState, drop_in_turns, drop_text
+from ycsbpy.drivers.own_tables import DatabaseObject
+from ycsbpy.errors import ClusterError
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from ycsbpy.databases.sql.dialect import SqlConnection
+
+__all__ = ["NAMES", "PostgresObjects"]
+
+NAMES = "json_array_elements_text($1::text::json) AS given (name)"
+"""The texts in the first parameter, which is a list in JSON."""
+_RELATIONS = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view'
+    WHEN 'S' THEN 'sequence' WHEN 'f' THEN 'foreign table' ELSE 'table' END, nspname::text, relname::text,
+    quote_ident(nspname) || '.' || quote_ident(relname), pg_class.oid::text
+    FROM {names} JOIN pg_class ON {condition} JOIN pg_namespace ON pg_namespace.oid = relnamespace"""
+_CATALOGS = {
+    "pg_class": "relname",
+    "pg_type": "typname",
+    "pg_trigger": "tgname",
+    "pg_rewrite": "rulename",
+    "pg_policy": "polname",
+    "pg_collation": "collname",
+    "pg_statistic_ext": "stxname",
+    "pg_publication": "pubname",
+    "pg_event_trigger": "evtname",
+    "pg_foreign_server": "srvname",
+    **dict.fromkeys(("pg_operator", "pg_opclass", "pg_opfamily", "pg_cast", "pg_ts_config", "pg_ts_dict"), "''"),
+}
+"""The column with the name in each catalog. The objects that PostgreSQL brings itself have numbers below 16384."""
+_OTHER_CATALOGS = " ".join(
+    f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
+    for catalog, name in _CATALOGS.items()
+)
+_FIND = f"""SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, listed.oid::text || version,
+        parent.name, parent.identity
+    FROM (SELECT tableoid, oid, proname::text, '/' || hashtext(prosrc) FROM pg_proc WHERE oid >= 16384
+        UNION ALL SELECT tableoid, oid, nspname, '' FROM pg_namespace
+        UNION ALL SELECT tableoid, oid, extname, '' FROM pg_extension
+        {_OTHER_CATALOGS}
+    ) AS listed (catalog, oid, name, version)
+    CROSS JOIN LATERAL pg_identify_object(catalog, listed.oid, 0) AS it
+    LEFT JOIN LATERAL (SELECT deptype, (pg_identify_object(refclassid, refobjid, 0)).* FROM pg_depend
+        WHERE classid = catalog AND objid = listed.oid AND objsubid = 0 AND deptype IN ('a', 'i', 'e')
+        ORDER BY deptype DESC LIMIT 1) AS parent ON true
+    WHERE (listed.name IN (SELECT name FROM {NAMES}) OR '' IN (SELECT name FROM {NAMES}))
+        AND it.type IS NOT NULL AND parent.deptype IS DISTINCT FROM 'i'"""  # noqa: S608  constants
+"""An internal object, such as the type of a table's rows, cannot be dropped by itself."""
+_DEPENDENTS = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {NAMES}
+        UNION SELECT objid FROM pg_depend JOIN parts ON refobjid = number WHERE deptype <> 'n')
+    SELECT DISTINCT regexp_replace(pg_describe_object(classid, objid, objsubid), '^rule _RETURN on ', ''),
+        classid = 'pg_constraint'::regclass
+    FROM pg_depend WHERE deptype = 'n' AND refobjid IN (SELECT number FROM parts)
+        AND objid NOT IN (SELECT number FROM parts)
+    UNION SELECT 'partition ' || inhrelid::regclass, true FROM pg_inherits JOIN pg_class ON oid = inhrelid
+    WHERE inhparent IN (SELECT number FROM parts) AND relispartition AND relkind IN ('r', 'p') AND inhrelid < inhparent
+        AND inhrelid NOT IN (SELECT name::oid FROM {NAMES}) ORDER BY 1"""  # noqa: S608  constants
+"""A partition goes with its table. One that is older than its table was somebody's table before."""
+_BLOCKED = "dependent_objects_still_exist"
+
+
+class PostgresObjects(Objects):
+    families = frozenset(
+        """table index function type schema extension trigger rule policy collation statistics publication event server
+        operator cast text""".split()  # noqa: SIM905  shorter
+    )
+
+    async def session_state(self) -> SessionState:
+        [[database, path, conforms]] = await self.rows(
+            "SELECT current_database()::text, to_json(current_schemas(false))::text, "
+            "current_setting('standard_conforming_strings')"
+        )
+        return SessionState(database, tuple(json.loads(path)), "" if conforms == "on" else "'")
+
+    async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
+        quoted = {name: self.quoted_name(name) for name in names}
+        sql = _RELATIONS.format(names=NAMES, condition="pg_class.oid = to_regclass(name)")
+        rows = await self.rows(sql, json.dumps(list(quoted.values()))) if names else []
+        found = {name: DatabaseObject(*fields) for name, *fields in rows}
+        return {name: found[quoted[name]] for name in names if quoted[name] in found}
+
+    async def find(
+        self, families: Collection[str], names: Collection[str], schemas: Collection[str]
+    ) -> list[DatabaseObject]:
+        listed = json.dumps(sorted(names))
+        rows = await self.optional_rows("the objects of the database", _FIND, listed)
+        if rows is None:  # the server only speaks PostgreSQL's protocol
+            self.families = frozenset({"table"})
+            sql = _RELATIONS.format(names=NAMES, condition="name IN (relname, '') AND relkind <> 'i'")
+            rows = [fields for _, *fields in await self.rows(sql, listed)]
+        return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]
+
+    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
+        numbers = json.dumps([each.identity.partition("/")[0] for each in objects])
+        rows = await self.optional_rows("what depends on the tables", _DEPENDENTS, numbers)
+        return [Dependent(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
+
+    async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
+        async def in_one_transaction(connection: SqlConnection) -> str:
+            """Returns why an object stays."""
+            reasons: dict[DatabaseObject, str] = {}
+
+            async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
+                try:
+                    await connection.command(f"SAVEPOINT attempt; {drop_text(group)}; RELEASE SAVEPOINT attempt")
+                except Exception as error:
+                    if (refusal := self.dialect.refusal(error)) is None or refusal.error != _BLOCKED:
+                        connection.abort()  # which ends its transaction
+                        raise
+                    await connection.command("ROLLBACK TO SAVEPOINT attempt; RELEASE SAVEPOINT attempt")
+                    reasons[group[0]] = refusal.detail
+                    return False
+                return True
+
+            await connection.begin()
+            rest = [each for each in await drop_in_turns(objects, try_to_drop) if each.kind not in SHARED_KINDS]
+            await connection.end("ROLLBACK" if rest and at_once else "COMMIT")
+            return reasons[rest[0]] if rest else ""
+
+        if reason := await self._catalog.work_on_whole(in_one_transaction):
+            raise ClusterError(reason)

@@ -1,0 +1,127 @@
+"""The properties ``pg.*``. Each option of PostgreSQL's library libpq is one, so a URL of psql needs no translation."""
+
+from __future__ import annotations
+
+from dataclasses import fields, replace
+
+from ycsbpy.config.config import Config, ServerHost
+from ycsbpy.config.property_class import Property, Refusal
+from ycsbpy.config.values import Kind
+from ycsbpy.databases.postgres import libpq
+from ycsbpy.databases.sql.settings import login_properties
+
+__all__ = ["PROPERTIES"]
+
+_TLS_VERSIONS = ("TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3")
+_HOST = (
+    "The server's name or address, perhaps with :PORT; or the folder of its Unix socket. Several, with commas between "
+    "them, are tried in this order."
+)
+
+
+class _PostgresHost(ServerHost):
+    def complete(self, config: Config, *, is_url: bool) -> Config:
+        return libpq.with_service_and_variables(config, is_url=is_url)
+
+
+def _login_property(shared: Property) -> Property:
+    """Add what only PostgreSQL has to a property that MySQL has too."""
+    if shared.name == "pg.host":
+        return _PostgresHost(**{field.name: getattr(shared, field.name) for field in fields(shared)})
+    if shared.name == "pg.sslmode":
+        more = (
+            " allow uses TLS only if the server demands it. If pg.sslmode is not set, the mode is allow; with another "
+            "setting for TLS, it is require."
+        )
+        return replace(shared, meaning=shared.meaning + more, choices=(*shared.choices, "allow"))
+    if shared.name == "pg.sslrootcert":
+        return replace(shared, meaning=f"{shared.meaning} system means those of the system, and verify-full.")
+    return shared
+
+
+def _choice(option: str, meaning: str, *choices: str) -> Property:
+    """The first choice is the default."""
+    return Property(f"pg.{option}", Kind.CHOICE, choices[0], meaning, choices=choices)
+
+
+def _refused_property(entry: Property, reason: str, *values: str) -> Property:
+    return replace(entry, refused=(Refusal(reason, values),))
+
+
+def _without_effect(reason: str, *options: str, default: str | None = None) -> list[Property]:
+    return [Property(f"pg.{option}", Kind.TEXT, default, "An option of libpq.", ignored=reason) for option in options]
+
+
+PROPERTIES = (
+    *map(_login_property, login_properties("pg", 5432, go_has_tls=True, host=_HOST)),
+    _choice(
+        "prepare",
+        "Whether a connection prepares each statement once. Otherwise, the text is sent with each call, which any "
+        "pooler can pass on. auto prepares unless there is a pooler.",
+        *("auto", "always", "never"),
+    ),
+    # -- the session
+    Property("pg.options", Kind.TEXT, None, "Settings of each session, such as -c synchronous_commit=off."),
+    Property("pg.application_name", Kind.TEXT, None, "The connections' name in the server; by default, ycsbpy TABLE."),
+    Property("pg.fallback_application_name", Kind.TEXT, None, "The same, unless pg.application_name is set."),
+    # -- the choice of a server
+    Property("pg.service", Kind.TEXT, None, "A section of ~/.pg_service.conf or PGSERVICEFILE, with further options."),
+    Property("pg.hostaddr", Kind.TEXT, None, "The IP address of each host, whose name then serves only the login."),
+    _choice(
+        "target_session_attrs",
+        "Which of the hosts is acceptable.",
+        *("any", "read-write", "read-only", "primary", "standby", "prefer-standby"),
+    ),
+    _choice("load_balance_hosts", "With random, the acceptable hosts get connections in turn.", "disable", "random"),
+    Property("pg.connect_timeout", Kind.INT, "0", "Time limit in seconds for connecting to one host; 0 means 10."),
+    # -- the login
+    Property("pg.passfile", Kind.PATH, None, "File with passwords.", unset="PGPASSFILE, or ~/.pgpass"),
+    Property("pg.require_auth", Kind.LIST, None, "The logins that the server may ask for; with !, those it may not."),
+    _choice(
+        "channel_binding",
+        "Whether a SCRAM login proves that nobody stands between the ends of TLS.",
+        *("disable", "prefer", "require"),
+    ),
+    Property("pg.krbsrvname", Kind.TEXT, "postgres", "The server's name for Kerberos."),
+    _refused_property(
+        _choice("gssencmode", "Whether Kerberos encrypts the connection.", "prefer", "disable", "require"),
+        "only TLS can encrypt connections; set pg.sslmode",
+        "require",
+    ),
+    Property("pg.requirepeer", Kind.TEXT, None, "The user who must run the server. With it, Unix sockets are refused."),
+    # -- TLS
+    _refused_property(
+        _choice("sslcertmode", "Whether the client's certificate is sent.", "allow", "disable", "require"),
+        "ycsbpy cannot tell whether the server has asked for the certificate; write allow",
+        "require",
+    ),
+    Property("pg.sslcrl", Kind.PATH, None, "File with revoked certificates. It needs the Python path."),
+    Property("pg.sslcrldir", Kind.PATH, None, "Folder with such files."),
+    _choice("sslnegotiation", "direct begins TLS without asking. It needs the Python path.", "postgres", "direct"),
+    Property(
+        "pg.ssl_min_protocol_version",
+        Kind.CHOICE,
+        "TLSv1.2",
+        "The oldest version of TLS; none before 1.2 is used. TLSv1.3 needs the Python path.",
+        choices=_TLS_VERSIONS,
+    ),
+    _choice("ssl_max_protocol_version", "The newest version. TLSv1.2 needs the Python path.", "TLSv1.3", "TLSv1.2"),
+    *_without_effect(
+        "pg.timeout ends a call on a dead connection",
+        *("keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout"),
+    ),
+    *_without_effect("text is always sent as UTF8", "client_encoding", default="UTF8"),
+    *_without_effect("the host's name is always sent", "sslsni", default="1"),
+    *_without_effect("TLS never compresses", "sslcompression", default="0"),
+    *_without_effect("the key must not be encrypted", "sslpassword"),
+    *_without_effect("the keys of TLS are not logged", "sslkeylogfile"),
+    *_without_effect("it is for Windows", "gsslib", default="gssapi"),
+    *_without_effect("credentials are never delegated", "gssdelegation", default="0"),
+    *_without_effect("workloads use ordinary sessions", "replication", default="false"),
+    *_without_effect("version 3.0 is used", "min_protocol_version", "max_protocol_version", default="3.0"),
+    *(
+        replace(entry, secret=True)
+        for entry in _without_effect("set pg.password", "scram_client_key", "scram_server_key")
+    ),
+    *_without_effect("OAuth is not supported", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"),
+)

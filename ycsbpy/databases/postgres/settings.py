@@ -1,0 +1,272 @@
+"""What the properties ``pg.*`` say about connections. Both paths connect by this one record."""
+
+from __future__ import annotations
+
+import os
+import re
+import ssl
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.masking import remember
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.sampler import name_of_sessions
+from ycsbpy.databases.common.settings import address_text, host_and_port
+from ycsbpy.databases.common.tls import tls_context
+from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file
+from ycsbpy.databases.sql.settings import Login, database_name, one_address, sslmode_check
+from ycsbpy.errors import PropertyError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.tls import TlsContext
+
+__all__ = ["PostgresSettings", "Server"]
+
+_LOGINS = frozenset({"none", "password", "md5", "scram-sha-256", "gss", "sspi", "oauth"})
+_TLS_ORDER = {"disable": (False,), "allow": (False, True), "prefer": (True, False)}
+_USUAL_FILES = {
+    "pg.sslrootcert": "root.crt",
+    "pg.sslcert": "postgresql.crt",
+    "pg.sslkey": "postgresql.key",
+    "pg.sslcrl": "root.crl",
+    "pg.sslcrldir": "",
+}
+_ONLY_IN_PYTHON = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
+_PGPASS_LINE = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*)")
+_CONNECT_S = 10.0
+
+
+class Server(NamedTuple):
+    host: str
+    """A name, an address, or the folder of a Unix socket."""
+    port: int
+    ip_address: str = ""
+    """Where to connect instead of looking up the host."""
+
+    @property
+    def socket(self) -> str:
+        """The path of its Unix socket, or empty."""
+        if self.ip_address or not is_socket_folder(self.host):
+            return ""
+        return str(Path(self.host, f".s.PGSQL.{self.port}"))
+
+    @property
+    def target(self) -> tuple[str, int] | str:
+        """The address for the operating system."""
+        return re.sub("^@", "\0", self.socket) or (self.ip_address or self.host, self.port)
+
+    def __str__(self) -> str:
+        return self.socket or address_text(self.ip_address or self.host, self.port)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PostgresSettings:
+    login: Login
+    """It names the first server."""
+    servers: tuple[Server, ...]
+    wanted_role: str
+    """As ``target_session_attrs`` names it."""
+    spreads_load: bool
+    server_seconds: float
+    """The time limit for connecting to one server."""
+    tls_order: tuple[bool, ...]
+    """Whether to use TLS, in each attempt."""
+    starts_with_tls: bool
+    """Whether TLS begins without asking the server."""
+    beyond_engine: str
+    """A property for TLS that the native engine cannot honour, or empty."""
+    startup: Mapping[str, str]
+    """The parameters of a connection's first message."""
+    allowed_logins: frozenset[str] | None
+    """``None`` allows all."""
+    channel_binding: str
+    password_file: Path
+    kerberos_name: str
+
+    @classmethod
+    def from_config(cls, config: Config) -> PostgresSettings:
+        """Raises ``PropertyError``."""
+        servers, seconds = _servers(config), config.number("pg.timeout")
+        if config.value("pg.requirepeer") and any(server.socket for server in servers):
+            raise config.error("pg.requirepeer", "ycsbpy does not check who runs the server; leave it out")
+        mode = "disable" if all(server.socket for server in servers) else _sslmode(config)
+        tls, beyond_engine = None, ""
+        if mode != "disable":
+            try:
+                tls, beyond_engine = _tls(config, mode)
+            except PropertyError:
+                if mode != "allow" or config.was_set("pg.sslmode"):
+                    raise
+                mode = "disable"  # nobody has asked for TLS, so an unusable file in ~/.postgresql is no error
+        password = config.text("pg.password") or os.environ.get("PGPASSWORD", "")
+        remember("pg.password", password)
+        first = servers[0]
+        login = Login(
+            host=first.host,
+            port=first.port,
+            socket=first.socket,
+            user=config.text("pg.user"),
+            password=password,
+            database=database_name(config, "pg"),
+            tls=tls,
+            needs_tls=mode not in _TLS_ORDER,
+            seconds=seconds,
+        )
+        name = config.value("pg.application_name") or config.value("pg.fallback_application_name")
+        options = str(config.value("pg.options") or "")
+        if not name and "application_name" not in options.replace("-", "_"):
+            name = name_of_sessions(config)
+        startup = {"user": login.user, "database": login.database, "client_encoding": "UTF8"}
+        startup |= {"options": options, "application_name": str(name or "")}
+        return cls(
+            login=login,
+            servers=servers,
+            wanted_role=config.text("pg.target_session_attrs"),
+            spreads_load=config.text("pg.load_balance_hosts") == "random",
+            server_seconds=max(0, config.integer("pg.connect_timeout")) or min(_CONNECT_S, seconds / len(servers)),
+            tls_order=_TLS_ORDER.get(mode, (True,)),
+            starts_with_tls=config.text("pg.sslnegotiation") == "direct",
+            beyond_engine=beyond_engine,
+            startup={parameter: text for parameter, text in startup.items() if text},
+            allowed_logins=_allowed_logins(config),
+            channel_binding=config.text("pg.channel_binding"),
+            password_file=password_file(config),
+            kerberos_name=config.text("pg.krbsrvname"),
+        )
+
+    def password_for(self, server: Server) -> str:
+        """The password of the settings, or else that of the password file. Raises ``ConnectionError`` if there is
+        none."""
+        login, file = self.login, self.password_file
+        if login.password:
+            return login.password
+        if not file.is_file():
+            raise ConnectionError("it wants a password; set pg.password")
+        if file.stat().st_mode & 0o077:
+            raise ConnectionError(f"it wants a password, and {file} is not used because others may read it")
+        hosts = {server.host, "localhost"} if server.socket else {server.host}
+        wanted = (hosts, {str(server.port)}, {login.database}, {login.user})
+        for match in filter(None, map(_PGPASS_LINE.match, file.read_text(errors="replace").splitlines())):
+            *place, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())
+            if all(given == "*" or given in fitting for given, fitting in zip(place, wanted, strict=True)):
+                return password
+        raise ConnectionError(f"it wants a password, and no line of {file} fits; set pg.password")
+
+
+def _servers(config: Config) -> tuple[Server, ...]:
+    ip_addresses = str(config.value("pg.hostaddr") or "").split(",")
+    name = "pg.hostaddr" if any(ip_addresses) and not config.was_set("pg.host") else "pg.host"
+    hosts = config.text(name).split(",")
+    if not any(ip_addresses):
+        ip_addresses = [""] * len(hosts)
+    if len(ip_addresses) != len(hosts):
+        raise config.error("pg.hostaddr", "needs one address for each host")
+    if len(hosts) == 1 and not is_socket_folder(hosts[0]):
+        return (Server(*one_address(config, "pg", name), ip_addresses[0].strip()),)
+    return tuple(
+        Server(*_listed_host(config, name, host.strip()), ip_address.strip())
+        for host, ip_address in zip(hosts, ip_addresses, strict=True)
+    )
+
+
+def _listed_host(config: Config, name: str, text: str) -> tuple[str, int]:
+    """One of several hosts, or a folder. Its own port replaces ``pg.port``."""
+    usual_port = config.integer("pg.port")
+    if is_socket_folder(text):
+        parts = re.fullmatch(r"(?P<folder>.*):(?P<port>[0-9]{1,5})", text)
+        return (parts["folder"], int(parts["port"])) if parts else (text, usual_port)
+    if text.count(":") > 1 and not text.startswith("["):  # IPv6
+        return text, usual_port
+    return host_and_port(config, name, text or "127.0.0.1", usual_port)
+
+
+def _allowed_logins(config: Config) -> frozenset[str] | None:
+    if not (written := config.items("pg.require_auth")):
+        return None
+    names = frozenset(name.removeprefix("!") for name in written)
+    if unknown := sorted(names - _LOGINS):
+        raise config.error("pg.require_auth", f'"{printable(unknown[0], 40)}" is none of {", ".join(sorted(_LOGINS))}')
+    if len({name.startswith("!") for name in written}) > 1:
+        raise config.error("pg.require_auth", "write ! before all logins, or before none")
+    return _LOGINS - names if written[0].startswith("!") else names
+
+
+# -- TLS
+
+
+def _trusts_system(config: Config) -> bool:
+    return (config.value("pg.sslrootcert") or os.environ.get("PGSSLROOTCERT")) == "system"
+
+
+def _sslmode(config: Config) -> str:
+    """The mode that is set, or else the weakest that fits the other settings."""
+    files = [name for name in _USUAL_FILES if config.value(name)]
+    is_direct = config.text("pg.sslnegotiation") == "direct"
+    if not config.was_set("pg.sslmode"):
+        if _trusts_system(config):
+            return "verify-full"
+        return "require" if files or is_direct or config.text("pg.channel_binding") == "require" else "allow"
+    mode = config.text("pg.sslmode")
+    if mode == "disable" and files:
+        raise config.error(files[0], "needs TLS; add -p pg.sslmode=verify-full")
+    if mode not in ("disable", "verify-full") and _trusts_system(config):
+        raise config.error(
+            "pg.sslmode", "anybody can get a certificate that sslrootcert=system trusts; write verify-full"
+        )
+    if is_direct and mode in _TLS_ORDER:
+        raise config.error("pg.sslnegotiation", "direct needs TLS; add -p pg.sslmode=verify-full")
+    return mode
+
+
+def _tls(config: Config, mode: str) -> tuple[TlsContext, str]:
+    """The context, and the first of its properties that the native engine cannot honour."""
+    trusts_system = _trusts_system(config)
+    config = _with_usual_files(config)
+    if trusts_system:
+        config = config.without("pg.sslrootcert")
+    if config.text("pg.sslcertmode") == "disable":
+        config = config.without("pg.sslcert", "pg.sslkey")
+    check = sslmode_check(mode, has_ca=bool(config.value("pg.sslrootcert")))
+    if check == "nothing":
+        config = config.without("pg.sslcrl", "pg.sslcrldir")
+    context = tls_context(config, ca="pg.sslrootcert", cert="pg.sslcert", key="pg.sslkey", check=check)
+    beyond_engine = [name for name in _ONLY_IN_PYTHON if not config.is_default(name)]
+    if config.text("pg.ssl_min_protocol_version") == "TLSv1.3":
+        context.minimum_version = ssl.TLSVersion.TLSv1_3
+        beyond_engine.append("pg.ssl_min_protocol_version")
+    if config.text("pg.ssl_max_protocol_version") == "TLSv1.2":
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+    if config.text("pg.sslnegotiation") == "direct":
+        context.set_alpn_protocols(["postgresql"])
+    _add_revocations(context, config)
+    return context, next(iter(beyond_engine), "")
+
+
+def _add_revocations(context: TlsContext, config: Config) -> None:
+    for name, argument in (("pg.sslcrl", "cafile"), ("pg.sslcrldir", "capath")):
+        if config.value(name):
+            path = Path(config.text(name)).expanduser()
+            try:
+                context.load_verify_locations(**{argument: str(path)})
+            except OSError as error:
+                reason = "has no list of revoked certificates" if isinstance(error, ssl.SSLError) else error.strerror
+                raise config.error(name, f"{path}: {reason}") from None
+            context.verify_flags |= ssl.VERIFY_CRL_CHECK_CHAIN
+
+
+def _with_usual_files(config: Config) -> Config:
+    """Set the files of TLS that variables name, or that are in ``~/.postgresql``. go-ycsb has no properties for the
+    files of TLS. Its library finds them as PostgreSQL's own does."""
+    for name, file in _USUAL_FILES.items():
+        variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)
+        if config.value(name):
+            continue
+        if os.environ.get(variable):
+            config = config.with_value(name, os.environ[variable], variable)
+        elif file and os.access(usual, os.F_OK):
+            config = config.with_value(name, str(usual), "~/.postgresql")
+    return config

@@ -1,0 +1,175 @@
+"""Opens a connection of the Python path, and hands it to asyncpg in the middle of the login.
+
+asyncpg has no channel binding, does not check which login a server asks for, and cannot connect to one address under
+another name. It also takes no connected socket. So it gets a stand-in for the event loop, whose ``create_connection``
+returns our connection, and repeats the server's last request to it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+import asyncpg
+
+from ycsbpy.databases.common.cancellations import duplicate_socket
+from ycsbpy.databases.postgres.login import Handshake, WrongRoleError
+from ycsbpy.drivers.native_path import NeedsPythonError
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Callable
+
+    from ycsbpy.databases.common.tls import TlsContext
+    from ycsbpy.databases.postgres.login import Attempt
+    from ycsbpy.databases.postgres.settings import PostgresSettings
+
+__all__ = ["Stream", "connect_library", "detach_socket"]
+
+_LONGEST_MESSAGE = 1 << 20
+
+
+async def connect_library(settings: PostgresSettings, attempt: Attempt) -> Any:
+    """A connection of asyncpg. Raises the errors of ``Handshake`` and those of asyncpg."""
+    stream = Stream()
+    try:
+        handshake = Handshake(stream, settings, attempt)
+        request = await handshake.begin()
+        if request.needs_password and (settings.channel_binding != "disable" or settings.allowed_logins is not None):
+            request = await handshake.authenticate(request, stream.peer_certificate)
+        return await asyncpg.connect(  # each argument that is left out would come from a variable
+            loop=_LoopWithConnection(stream, request.message),
+            host="localhost" if attempt.server.socket else attempt.server.host,
+            port=attempt.server.port,
+            user=settings.login.user,
+            password=settings.password_for(attempt.server) if request.needs_password else "",
+            database=settings.login.database,
+            ssl=False,
+            direct_tls=False,
+            target_session_attrs=attempt.role,
+            krbsrvname=settings.kerberos_name,
+            gsslib="gssapi",
+            timeout=None,
+            statement_cache_size=0,  # then the library names no statement, and sends such a one with each call
+        )
+    except BaseException as error:
+        stream.abort()
+        if isinstance(error, asyncpg.TargetServerAttributeNotMatched):
+            raise WrongRoleError(attempt.role) from None
+        if isinstance(error, NeedsPythonError):
+            raise ConnectionError(str(error)) from None
+        raise
+
+
+def detach_socket(library: Any) -> socket.socket | None:
+    """Take the socket from an open connection of asyncpg, which must be terminated next. The server notices neither."""
+    transport: _TransportAfterStartup = library._transport  # noqa: SLF001  it is ours
+    return transport.detach()
+
+
+class Stream(asyncio.Protocol):
+    """The bytes of a connection of the Python path during its login. The native engine has ``Wire`` for this."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._transport: Any = None
+        self._unread = b""
+        self._has_news = asyncio.Event()
+        self._end: Exception | None = None
+
+    async def connect(self, address: tuple[str, int] | str) -> None:
+        if isinstance(address, str):
+            self._transport, _ = await self._loop.create_unix_connection(lambda: self, address)
+        else:
+            self._transport, _ = await self._loop.create_connection(lambda: self, *address)
+
+    async def start_tls(self, context: TlsContext, host: str) -> None:
+        if self._unread:
+            raise ConnectionError("it has sent plain text where TLS should begin")
+        secured = await self._loop.start_tls(self._transport, self, context, server_hostname=host)
+        if secured is None:
+            raise ConnectionError("it has closed the connection during the handshake of TLS")
+        self._transport = secured
+
+    def peer_certificate(self) -> bytes:
+        return bytes(self._transport.get_extra_info("ssl_object").getpeercert(binary_form=True))
+
+    async def send(self, data: bytes) -> None:
+        if self._end is None:  # otherwise ``receive`` gets the server's last words, or tells of the end
+            self._transport.write(data)
+
+    async def receive(self, count: int) -> bytes:
+        if not 0 <= count <= _LONGEST_MESSAGE:
+            raise ConnectionError("it speaks another protocol")
+        while len(self._unread) < count:
+            if self._end is not None:
+                raise self._end
+            self._has_news.clear()
+            await self._has_news.wait()
+        data, self._unread = self._unread[:count], self._unread[count:]
+        return data
+
+    def abort(self) -> None:
+        if self._transport is not None and not self._transport.is_closing():
+            self._transport.abort()
+
+    def data_received(self, data: bytes) -> None:
+        self._unread += data
+        self._has_news.set()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._end = exc or ConnectionError("it has closed the connection")
+        self._has_news.set()
+
+    def hand_over(self, protocol: asyncio.Protocol, repeated: bytes) -> Any:
+        """Let another protocol go on as if it had sent the first message. Returns its transport."""
+        transport: Any = _TransportAfterStartup(self._transport)
+        protocol.connection_made(transport)
+        if self._end is None:
+            self._transport.set_protocol(protocol)
+        protocol.data_received(repeated + self._unread)
+        if self._end is not None:
+            protocol.connection_lost(self._end)
+        return transport
+
+
+class _TransportAfterStartup:
+    """Drops the first message, which was sent already. Later ones go straight to the real transport."""
+
+    def __init__(self, transport: asyncio.Transport) -> None:
+        self._transport = transport
+        self.write: Callable[[bytes], None] = self._drop
+
+    def _drop(self, _startup: bytes) -> None:
+        self.write = self._transport.write
+
+    def detach(self) -> socket.socket | None:
+        """Send nothing more, and return a duplicate of the socket."""
+        self.write = lambda _goodbye: None
+        own = self._transport.get_extra_info("socket")
+        return None if own is None else duplicate_socket(own.fileno())
+
+    def get_extra_info(self, _name: str) -> None:
+        """The socket is set up already, and may be closed."""
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._transport, name)
+
+
+class _LoopWithConnection:
+    """The running loop, except that its only connection is the stream."""
+
+    def __init__(self, stream: Stream, repeated: bytes) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._stream: Stream | None = stream
+        self._repeated = repeated
+
+    async def create_connection(self, new_protocol: Callable[[], asyncio.Protocol], *_address: object) -> Any:
+        stream, self._stream = self._stream, None
+        if stream is None:
+            raise ConnectionError("ycsbpy cancels statements itself")
+        protocol = new_protocol()
+        return stream.hand_over(protocol, self._repeated), protocol
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._loop, name)

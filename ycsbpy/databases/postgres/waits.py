@@ -1,0 +1,103 @@
+"""What our sessions in PostgreSQL are doing. Any user may see that for the sessions of the same user."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.common.sampler import Look, Sampler, Seen
+from ycsbpy.databases.sql.sample_connection import SampleConnection
+from ycsbpy.drivers.catalog import NOTES
+from ycsbpy.measure.waits import LOCKS, Activity
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.sql.dialect import SqlConnection
+
+__all__ = ["SAMPLE", "postgres_sampler"]
+
+_PAUSE_S = 0.25
+
+SAMPLE = f"""WITH RECURSIVE ours AS (
+SELECT pid, state, wait_event_type, wait_event, query, query_start FROM pg_catalog.pg_stat_get_activity(NULL)
+WHERE application_name = current_setting('application_name') AND pg_get_userbyid(usesysid) = session_user
+AND datid = (SELECT datid FROM pg_catalog.pg_stat_get_activity(pg_backend_pid()))
+AND backend_type = 'client backend' AND pid <> pg_backend_pid()
+), queue (pid, depth) AS (
+(SELECT pid, 0 FROM ours WHERE wait_event_type = 'Lock' ORDER BY query_start LIMIT 1)
+UNION ALL SELECT (pg_blocking_pids(pid))[1], depth + 1 FROM queue WHERE pid IS NOT NULL AND depth < 8
+)
+SELECT state, wait_event_type, wait_event, CASE WHEN state = 'active' THEN left(query, 300) END, count(*)
+FROM ours WHERE state <> 'active' OR strpos(query, '{NOTES}') = 0 GROUP BY 1, 2, 3, 4
+UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LEFT JOIN ours USING (pid)
+WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
+"""Our sessions in groups, and then the head of the oldest queue for a lock, with its pid and the count 0. Asking for
+the holders of all locks would stop the server's lock manager for each waiting session. The view ``pg_stat_activity``
+has joins, which take longer to plan."""
+
+_BY_EVENT = {
+    "lock:transactionid": Activity.ROW_LOCK,
+    "lock:tuple": Activity.ROW_LOCK,
+    "lock:spectoken": Activity.ROW_LOCK,
+    "lock:relation": Activity.TABLE_LOCK,
+    "lock:object": Activity.TABLE_LOCK,
+    "lock:advisory": Activity.ADVISORY_LOCK,
+    "io:walsync": Activity.SYNC,
+    "io:walwrite": Activity.LOG,
+    "lwlock:walwrite": Activity.LOG,
+    "lwlock:walwritelock": Activity.LOG,
+    "io:xactsync": Activity.LOG,  # Aurora
+    "ipc:syncrep": Activity.REPLICA,
+    "io:datafileread": Activity.DISK_READ,
+    "io:aioiocompletion": Activity.DISK_READ,
+    "io:aioiouringexecution": Activity.DISK_READ,
+    "lwlock:aiouringcompletion": Activity.DISK_READ,
+    "ipc:bufferio": Activity.DISK_READ,
+    "io:buffileread": Activity.TEMPORARY_FILE,
+    "io:buffilewrite": Activity.TEMPORARY_FILE,
+    "timeout:pgsleep": Activity.SLEEP,
+    "client:clientwrite": Activity.SENDING,
+    "client:clientread": Activity.IDLE,
+    # The session waits for its parallel workers.
+    "ipc:executegather": Activity.RUNNING,
+    "ipc:messagequeuereceive": Activity.RUNNING,
+    "ipc:messagequeueinternal": Activity.RUNNING,
+    "ipc:parallelfinish": Activity.RUNNING,
+    "ipc:bgworkershutdown": Activity.RUNNING,
+}
+"""In lower case, because versions differ in that."""
+_BY_TYPE = {"": Activity.RUNNING, "lwlock": Activity.LATCH, "bufferpin": Activity.LATCH, "lock": Activity.LATCH}
+
+
+def postgres_sampler(calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool) -> Sampler:
+    connection = SampleConnection(calls, spare, has_pooler=has_pooler)
+
+    async def look() -> Look:
+        return _look_of(await connection.rows(SAMPLE))
+
+    return Sampler(look, _PAUSE_S, has_pooler=has_pooler, close=connection.close)
+
+
+def _look_of(rows: Sequence[Sequence[Any]]) -> Look:
+    """The sample in the rows of ``SAMPLE``."""
+    seen, holder = [], None
+    for *texts, sessions in rows:
+        state, kind, event, query = ((text or b"").decode(errors="replace") for text in texts)
+        activity = _activity(state, kind.lower(), event.lower())
+        if sessions:
+            seen.append(Seen(activity, query, sessions))
+        elif not state:
+            return Look(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
+        elif activity not in LOCKS:  # else it has got the lock during this sample
+            holder = activity
+    return Look(seen, holder)
+
+
+def _activity(state: str, kind: str, event: str) -> Activity:
+    if state.startswith("idle in transaction"):
+        return Activity.IN_TRANSACTION
+    if state != "active":
+        return Activity.IDLE
+    return _BY_EVENT.get(f"{kind}:{event}") or _BY_TYPE.get(kind, Activity.OTHER)

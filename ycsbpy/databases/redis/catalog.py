@@ -1,0 +1,131 @@
+"""Tables in Redis are the keys that begin with ``TABLE/``. The notes about one are the hash ``ycsbpy.tables/TABLE``."""
+
+from __future__ import annotations
+
+import re
+from contextlib import aclosing
+from functools import partial
+from time import monotonic
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.records import from_json
+from ycsbpy.databases.redis.checks import check_can_drop, check_can_list
+from ycsbpy.databases.redis.connection import packed
+from ycsbpy.databases.redis.hashes import from_pairs
+from ycsbpy.databases.redis.layouts import notes_key, record_key
+from ycsbpy.databases.redis.scenario_commands import CommandTable
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Result
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+
+    from ycsbpy.databases.redis.router import Router
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.ops import Outcome, Row
+
+__all__ = ["PROGRESS_S", "RedisCatalog"]
+
+PROGRESS_S = 2.0
+_PAGE = 2000
+"""The keys that one ``SCAN`` visits. The server does nothing else for that time, about a millisecond."""
+
+
+class RedisCatalog(Catalog):
+    separator = "/"
+
+    def __init__(self, router: Router, keyprefix: str) -> None:
+        self._router = router
+        self._keyprefix = keyprefix
+        self.is_cluster = router.is_cluster
+        self._say: Callable[[str], None] = lambda _: None
+
+    def report_waits_to(self, say: Callable[[str], None]) -> None:
+        self._say = say
+
+    async def commands(self) -> CommandTable:
+        """What the server says about its commands, such as which of them only read."""
+        commands = CommandTable()
+        await commands.read(self._router.masters())
+        return commands
+
+    async def notes(self, table: str) -> dict[str, str]:
+        key = notes_key(table)
+        reply = await self._router.send(READS, key, packed(("HGETALL", key)))
+        if isinstance(reply, Result):
+            if reply.error == "noperm":  # the checks of a job say so
+                return {}
+            raise ClusterError(f"redis: {reply.detail}")
+        return {name: text.decode(errors="replace") for name, text in (from_pairs(reply) or {}).items()}
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        await self._for_each(WRITES, "HSET", [notes_key(table)], name, text)
+
+    async def delete_note(self, table: str, name: str) -> None:
+        await self._for_each(WRITES, "HDEL", [notes_key(table)], name)
+
+    async def is_empty(self, table: str) -> bool:
+        return await self.has_no_keys(self.pages(record_key(table, b"")), f"the table {printable(table)}")
+
+    async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
+        """Whether all pages are empty. That takes long in a large database, so it shows progress."""
+        visited, said_s = 0, monotonic()
+        async with aclosing(pages):
+            await check_can_list(self._router)
+            async for page in pages:
+                if page:
+                    return False
+                visited += _PAGE
+                if monotonic() - said_s >= PROGRESS_S:
+                    said_s = monotonic()
+                    self._say(f"looking for keys of {subject} (none among about {visited:,} so far) …")
+        return True
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        await check_can_drop(self._router, table, self._keyprefix)
+        prefix = record_key(table, b"")
+        async for page in self.pages(prefix + selection.start):
+            chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._rows, prefix))
+            await self._for_each(WRITES, "DEL", [prefix + key for key in chosen])
+        return ()
+
+    async def unlink(self, keys: Sequence[bytes]) -> None:
+        """Delete keys that may be large. The server frees their memory in the background."""
+        await self._for_each(WRITES, "UNLINK", keys)
+
+    async def pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
+        """Redis has no index of prefixes, so this visits all keys of all masters. Many pages may be empty."""
+        pattern = re.sub(rb"([][*?\\])", rb"\\\1", prefix) + b"*"
+        for master in self._router.masters():
+            cursor = None
+            while cursor != b"0":
+                cursor, keys = await self._router.demand(master, "SCAN", cursor or 0, "MATCH", pattern, "COUNT", _PAGE)
+                yield list(dict.fromkeys(keys))
+
+    async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+        """Records of both datatypes. A key with a further slash belongs to another table, such as ``a/b``."""
+        rows: dict[bytes, Row | None] = {}
+        keyprefix = self._keyprefix.encode(errors="surrogateescape")
+        kinds = dict(zip(keys, await self._for_each(READS, "TYPE", [prefix + key for key in keys]), strict=True))
+        rows.update((key, None) for key, kind in kinds.items() if kind != b"none")
+        for kind, command, decode in ((b"hash", "HGETALL", from_pairs), (b"string", "GET", from_json)):
+            some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(keyprefix)]
+            for key, reply in zip(
+                some, await self._for_each(READS, command, [prefix + key for key in some]), strict=True
+            ):
+                rows[key] = decode(reply) if reply else None
+        return rows
+
+    async def _for_each(self, if_lost: Outcome, command: str, keys: Sequence[bytes], *arguments: str) -> list[Any]:
+        router, commands = self._router, [(key, packed((command, key, *arguments))) for key in keys]
+        replies = await router.send_all(if_lost, commands)
+        if any(isinstance(reply, Result) and router.renewals.is_sign(reply) for reply in replies):
+            router.retire_connections()
+            replies = await router.send_all(if_lost, commands)
+        for reply in replies:
+            if isinstance(reply, Result):
+                raise ClusterError(f"redis: {reply.detail}")
+        return replies

@@ -1,0 +1,114 @@
+"""The engine's connections for users' own commands, and what their errors mean."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from hiredis import ReplyError
+
+from ycsbpy._native.channels import RedisChannel
+from ycsbpy.config.masking import safe_text
+from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line
+from ycsbpy.databases.common.wire import Wire
+from ycsbpy.databases.redis.connection import RedisConnector
+from ycsbpy.databases.redis.native import log_in
+from ycsbpy.databases.redis.router import refusal
+from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.redis.router import Router, Server
+    from ycsbpy.databases.redis.scenario_commands import CommandInfo
+
+__all__ = ["Lane", "failure_of"]
+
+
+_MISTAKES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
+_WRONG_WORDS = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
+_OF_PROXY = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
+"""A proxy that has lost the server's answer reports this with ``ERR`` too."""
+_BEFORE_ANY_WRITE = re.compile(
+    r"(NOSCRIPT|MOVED|ASK|CROSSSLOT|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|LOADING|BUSY|EXECABORT|READONLY|OOM) "
+    r"|NOPERM .*'(eval|evalsha|fcall)' command"
+    r"|ERR (Error compiling|Function not found|Number of keys|wrong number of arguments for '(eval|fcall))"
+)
+"""The errors of a script that has written nothing. Redis says ``OOM`` only to a script's first write."""
+_HINTS = {
+    "moved": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
+    "crossslot": "give its keys the same tag in braces, as in {user7}:name",
+    "tryagain": "its slot is moving, and only some of its keys have arrived",
+    "noscript": "a server forgets scripts at a restart or failover; EVAL always works",
+}
+
+
+class Lane(dict["Server", SharedConnection[RedisChannel]]):
+    """One connection to each server, on which a call may take ``seconds``."""
+
+    def __init__(self, router: Router, seconds: float) -> None:
+        super().__init__()
+        self._router, self._seconds = router, seconds
+
+    def __missing__(self, server: Server) -> SharedConnection[RedisChannel]:
+        assert isinstance(server.connector, RedisConnector)
+        self[server] = SharedConnection(_Channels(server.connector, self._router, self._seconds))
+        return self[server]
+
+    def close(self) -> None:
+        for connection in self.values():
+            connection.close()
+
+
+class _Channels(Connector[RedisChannel]):
+    def __init__(self, connector: RedisConnector, router: Router, call_seconds: float) -> None:
+        self._connector, self._router, self._call_seconds = connector, router, call_seconds
+        self.place, self.seconds, self.renewals = connector.place, connector.seconds, connector.renewals
+
+    async def connect(self) -> RedisChannel:
+        wire = Wire()
+        try:
+            await log_in(wire, self._connector)
+            return RedisChannel(
+                wire.native, wire.fd, self.place, seconds=self._call_seconds, most_bytes=MOST_RESULT_BYTES, errors=self
+            )
+        except BaseException:
+            wire.close()
+            self._router.suspect_failover()
+            raise
+
+    def abort(self, connection: RedisChannel) -> None:
+        connection.close()
+
+    def retire(self, connection: RedisChannel) -> None:
+        connection.close_when_answered()
+
+    def is_open(self, connection: RedisChannel) -> bool:
+        return connection.is_open
+
+    # -- called by the connections
+
+    def reply_error(self, text: bytes, /) -> ReplyError:
+        return ReplyError(text.decode(errors="replace"))
+
+    def lost(self, error: str, detail: str, was_sent: bool, /) -> StatementError:
+        outcome = Outcome.UNKNOWN if was_sent else Outcome.FAILED
+        return StatementError(outcome, error, safe_text(detail), is_mistake=error == "result_too_large")
+
+
+def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
+    """What an error means for one command. It is a reply of the server, or the exception of a lost call.
+    ``is_from_redis`` says that no proxy is known to be between us and the server."""
+    if isinstance(error, StatementError):
+        outcome = Outcome.FAILED if info.only_reads else error.result.outcome
+        return StatementError(outcome, error.result.error, error.result.detail, is_mistake=error.is_mistake)
+    result, text = refusal(error), one_line(error)
+    assert result is not None
+    outcome, is_mistake = result.outcome, result.error in _MISTAKES
+    if info.is_script:
+        outcome = Outcome.FAILED if _BEFORE_ANY_WRITE.match(text) else Outcome.UNKNOWN
+    elif outcome is Outcome.UNKNOWN:
+        is_mistake = bool(_WRONG_WORDS.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
+        outcome = Outcome.FAILED if is_mistake else Outcome.UNKNOWN
+    hint = f" ({_HINTS[result.error]})" if result.error in _HINTS else ""
+    detail = f"{info.name}: {text}{hint}"
+    return StatementError(Outcome.FAILED if info.only_reads else outcome, result.error, detail, is_mistake=is_mistake)

@@ -1,0 +1,152 @@
+"""Refuses what the server, a proxy or the user's rights do not allow, before the first write."""
+
+from __future__ import annotations
+
+import uuid
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from hiredis import ReplyError
+
+from ycsbpy.databases.common.calls import READS
+from ycsbpy.databases.redis.connection import packed
+from ycsbpy.databases.redis.counters import info_of
+from ycsbpy.databases.redis.layouts import notes_key, record_key
+from ycsbpy.databases.redis.roles import master_of
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.ops import Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.databases.redis.router import Router
+    from ycsbpy.drivers.capabilities import Intent
+
+__all__ = ["check_can_drop", "check_can_list", "check_intent"]
+
+_HARMLESS = {
+    "HGETALL": (),
+    "HMGET": ("field",),
+    "HSET": ("field", "value", "field without a value"),
+    "GET": (),
+    "SET": ("value", "XX"),
+    "DEL": (),
+}
+"""The arguments with which a command changes nothing if its key is missing. Redis checks the rights first."""
+_LEAST_BULK_LIMIT = 2**20
+_JSON_OF_FIELD = 10
+"""Quotes, colon, comma and the padding of base64."""
+
+
+async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
+    """Refuse a job that cannot work on this server, and warn about a doubtful one. ``info`` is the server's ``INFO``.
+    Raises ``NotSupportedError``."""
+    config = intent.config
+    if not intent.is_scenario:  # whose commands and keys are not known
+        await _check_records(router, intent)
+    if intent.writes and (master := master_of(info)):
+        intent.warn(
+            f"{router.masters()[0].connector.place} is a replica of {master}: what it accepts reaches no other server, "
+            "and is gone when it next copies its master"
+        )
+    if not config.boolean("ignoremanifest"):
+        key = notes_key(intent.table)
+        reply = await router.send(READS, key, packed(("HGETALL", key)))
+        if isinstance(reply, Result) and reply.error == "noperm":
+            intent.warn(
+                "the user may not read the keys ycsbpy.tables/*, so the table has no description, and commands do not "
+                "notice each other"
+            )
+
+
+async def _check_records(router: Router, intent: Intent) -> None:
+    keyprefix = intent.config.text("keyprefix")
+    await _check_size(router, intent)
+    for command in _needed_commands(intent):
+        await _check_allowed(router, command, intent.table, keyprefix)
+    if intent.drops:
+        await check_can_drop(router, intent.table, keyprefix)
+
+
+async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:
+    """Refuse a drop if the keys cannot be listed or deleted. Raises ``NotSupportedError``."""
+    await check_can_list(router)
+    await _check_allowed(router, "DEL", table, keyprefix)
+
+
+async def check_can_list(router: Router) -> None:
+    """Check that the server lists its keys. Raises ``NotSupportedError`` without ``SCAN``, and ``ClusterError`` if the
+    server fails. twemproxy closes the connection for a command that it does not know; a server that is going down would
+    not do so twice."""
+    master = router.masters()[0]
+    for _ in range(2):
+        try:
+            await router.demand(master, "SCAN", 0, "COUNT", 1)
+        except ClusterError as error:
+            cause = error.__cause__
+            if isinstance(cause, ReplyError) and str(cause).startswith("NOPERM"):
+                raise NotSupportedError(f"{error}; finding the keys of a table needs +scan") from None
+            is_unknown = isinstance(cause, ReplyError) and str(cause).startswith("ERR")
+            if not is_unknown and not isinstance(cause, ConnectionError):
+                raise
+        else:
+            return
+    await master.open()
+    raise NotSupportedError(
+        f"{master.connector.place} has no SCAN, which this command needs to find the keys of a table; "
+        "behind a proxy, use load and run, and drop the table on each server"
+    )
+
+
+def _needed_commands(intent: Intent) -> list[str]:
+    config, operations = intent.config, intent.operations
+    is_hash = config.text("redis.datatype") == "hash"
+    commands = []
+    if operations & {"READ", "READ_MODIFY_WRITE"}:
+        commands.append("HGETALL" if is_hash else "GET")
+        if is_hash and not config.boolean("readallfields"):
+            commands.append("HMGET")
+    if operations & {"INSERT", "UPDATE", "READ_MODIFY_WRITE"}:
+        commands.append("HSET" if is_hash else "SET")
+    if "UPDATE" in operations and not is_hash and not config.boolean("writeallfields"):
+        commands.append("GET")
+    if "DELETE" in operations:
+        commands.append("DEL")
+    return commands
+
+
+async def _check_allowed(router: Router, command: str, table: str, keyprefix: str) -> None:
+    key = record_key(table, f"{keyprefix}-{uuid.uuid4().hex}".encode(errors="surrogateescape"))
+    reply = await router.send(READS, key, packed((command, key, *_HARMLESS[command])))
+    if not isinstance(reply, Result):
+        return
+    server = router.owner(key)
+    place = server.connector.place
+    if reply.error == "noperm":
+        raise NotSupportedError(f"{place}: the user needs +{command.lower()} on the keys of the table ({reply.detail})")
+    if reply.error == "readonly":
+        master = master_of(await info_of(router, server))
+        advice = f"set redis.addr to its master, {master}" if master else "set redis.addr to its master"
+        raise NotSupportedError(f"{place} is a replica, and takes no writes; {advice}")
+
+
+async def _check_size(router: Router, intent: Intent) -> None:
+    """Refuse values that are longer than the server takes. A longer value makes Redis close the connection."""
+    config, record = intent.config, intent.largest_record
+    count = config.integer("fieldcount")
+    size = -(-record // count)
+    if config.text("redis.datatype") == "string":
+        size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_OF_FIELD)
+    if not intent.writes or size < _LEAST_BULK_LIMIT:
+        return
+    master = router.masters()[0]
+    for setting, default in (("proto-max-bulk-len", 2**29), ("client-query-buffer-limit", 2**30)):
+        limit = default
+        with suppress(ClusterError, ValueError, TypeError):  # proxies and services hide their settings
+            _, text = await router.demand(master, "CONFIG", "GET", setting)
+            limit = int(text)
+        if size > limit:
+            raise NotSupportedError(
+                f"values have up to {size:,} bytes, and the {setting} of {master.connector.place} is {limit:,}; "
+                "raise it, or lower fieldlength"
+            )

@@ -1,0 +1,156 @@
+"""A connection to one Redis server, on which many commands can be in flight. hiredis parses the replies."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from typing import TYPE_CHECKING, Any, cast
+
+import hiredis
+
+from ycsbpy.databases.common.connections import Connector, one_line
+from ycsbpy.databases.common.settings import address_text
+from ycsbpy.databases.common.tls import tls_problem
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ycsbpy.databases.common.renewals import Renewals
+    from ycsbpy.databases.redis.properties import Address, RedisSettings
+
+__all__ = ["Connection", "RedisConnector", "check_login", "packed"]
+
+packed = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
+_PING = packed(("PING",))
+
+
+def check_login(command: bytes, reply: object) -> None:
+    """Raise the reply to a command of the login if it is an error. A user need not have the right to ``PING``."""
+    if isinstance(reply, hiredis.ReplyError) and not (command == _PING and str(reply).startswith("NOPERM")):
+        raise reply
+
+
+class Connection(asyncio.Protocol):
+    """Sends commands to one server, and gives each caller its reply. The commands of one pass of the event loop are
+    sent together. An error of the server is a reply like any other: a ``ReplyError``."""
+
+    def __init__(self) -> None:
+        self.is_open = True
+        self._loop = asyncio.get_running_loop()
+        self._reader = hiredis.Reader()
+        self._unsent: list[bytes] = []
+        self._waiting: deque[asyncio.Future[Any]] = deque()
+
+    def ask(self, command: bytes) -> asyncio.Future[Any]:
+        if not self.is_open:
+            raise ConnectionError("the server has closed the connection")
+        if not self._unsent:
+            self._loop.call_soon(self._send)
+        self._unsent.append(command)
+        reply = self._loop.create_future()
+        self._waiting.append(reply)
+        return reply
+
+    def ask_all(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
+        return asyncio.gather(*map(self.ask, commands))
+
+    async def demand(self, *words: bytes | str | int) -> Any:
+        """Like ``ask``, but an error of the server is raised."""
+        reply = await self.ask(packed(words))
+        if isinstance(reply, hiredis.ReplyError):
+            raise reply
+        return reply
+
+    def abort(self, reason: str = "the connection was closed, because another call on it got no answer") -> None:
+        self.is_open = False
+        self._transport.abort()
+        while self._waiting:
+            if not (reply := self._waiting.popleft()).done():
+                reply.set_exception(ConnectionError(reason))
+
+    def close_when_answered(self) -> None:
+        asyncio.gather(*self._waiting, return_exceptions=True).add_done_callback(lambda _: self.abort())
+
+    def _send(self) -> None:
+        if self.is_open:
+            self._transport.write(b"".join(self._unsent))
+        self._unsent.clear()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast("asyncio.Transport", transport)
+
+    def data_received(self, data: bytes) -> None:
+        self._reader.feed(data)
+        next_reply, waiting = self._reader.gets, self._waiting
+        try:
+            while (reply := next_reply()) is not False:
+                if not waiting:  # for example, it has too many clients
+                    self.abort(f"the server said without being asked: {reply}")
+                    return
+                if not (future := waiting.popleft()).done():
+                    future.set_result(reply)
+        except hiredis.ProtocolError:
+            self.abort("it does not speak the protocol of Redis")
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        if self.is_open:
+            self.abort((tls_problem(exc) or one_line(exc)) if exc else "the server has closed the connection")
+
+
+class RedisConnector(Connector[Connection]):
+    def __init__(self, settings: RedisSettings, address: Address, renewals: Renewals) -> None:
+        self._settings = settings
+        self.renewals = renewals
+        self.node, self.tls = address, settings.tls
+        self.host, self._port = address
+        self.address = address_text(*address) if self._port else self.host
+        self.place = f"redis at {self.address}"
+        self.seconds = settings.dial_seconds
+
+    async def dial(self) -> Connection:
+        """Connect without a login."""
+        loop, settings = asyncio.get_running_loop(), self._settings
+        if self._port:
+            _, connection = await loop.create_connection(Connection, self.host, self._port, ssl=settings.tls)
+        else:
+            _, connection = await loop.create_unix_connection(Connection, self.host)
+        return connection
+
+    async def connect(self) -> Connection:
+        connection = await self.dial()
+        try:
+            for command in self.login():
+                check_login(command, await connection.ask(command))
+        except BaseException:
+            connection.abort()
+            raise
+        return connection
+
+    def login(self) -> list[bytes]:
+        """The first commands on a connection. ``PING`` fails without a login, and while the server loads its data."""
+        settings, commands = self._settings, []
+        if settings.password:
+            commands.append(packed(("AUTH", *filter(None, [settings.username]), settings.password)))
+        if settings.db:
+            commands.append(packed(("SELECT", settings.db)))
+        return [*commands, _PING]
+
+    def abort(self, connection: Connection) -> None:
+        connection.abort()
+
+    def retire(self, connection: Connection) -> None:
+        connection.close_when_answered()
+
+    def is_open(self, connection: Connection) -> bool:
+        return connection.is_open
+
+    def why_not(self, error: Exception) -> str:
+        reason = tls_problem(error) or one_line(error)
+        if reason.startswith("NOAUTH"):
+            return "it needs a password (redis.password)"
+        if "max number of clients" in reason:
+            return "it has too many connections; raise its maxclients, or set redis.pool_size"
+        if isinstance(error, ConnectionError) and not isinstance(error, ConnectionRefusedError):
+            needed = "a client certificate (redis.tls_cert)" if self._settings.tls else "TLS (redis.tls, redis.tls_ca)"
+            return f"{reason}; perhaps it needs {needed}"
+        return reason

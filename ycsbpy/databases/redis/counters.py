@@ -1,0 +1,172 @@
+"""The settings and counters of Redis."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.common.watcher import EVERYTHING, Reading, Sample, Table, chosen, size_text, translated
+from ycsbpy.databases.redis.roles import info_fields, master_of
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.server_facts import Setup
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ycsbpy.databases.redis.router import Router, Server
+
+__all__ = ["info_of", "read_redis"]
+
+_COUNTERS: Table = {
+    "uptime_in_seconds": ("uptime_s", 1),
+    "evicted_keys": ("evictions", 1),
+    # Since Redis 7.2. Each pass of the event loop writes the log at most once.
+    "eventloop_duration_aof_sum": ("sync_s", 1e-6),
+    "eventloop_cycles": ("most_syncs", 1),
+}
+_NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
+"""Commands for the upkeep of servers, and those of which an operation needs a varying number."""
+_NOT_TIMED = ("ping", "info", "config", "command", "cluster")
+"""We send these ourselves, around a phase."""
+_ONE_OF_SEVERAL_S = 2.0
+_SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
+_PAUSES_SYNCS = "no-appendfsync-on-rewrite"
+
+
+class _Syncs(NamedTuple):
+    """Whether a write waits for a sync, and the settings that decide this. If it is not known, ``gap`` says why."""
+
+    waits: bool | None
+    settings: Mapping[str, str]
+    gap: str = ""
+
+
+class _Answers(NamedTuple):
+    """What one master has answered to ``INFO`` and ``CONFIG GET``. Both are empty if it has not answered."""
+
+    info: Mapping[str, str]
+    settings: Mapping[str, str]
+
+
+async def info_of(router: Router, server: Server, *sections: str) -> dict[str, str]:
+    """The fields of ``INFO``; none if the server fails, or if a proxy or an ACL refuses it."""
+    try:
+        return info_fields(await router.demand(server, "INFO", *sections))
+    except ClusterError:
+        return {}
+
+
+async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False) -> Reading:
+    if not has_info:  # twemproxy would close the connection, which the notes need
+        return Reading(gap=f"{EVERYTHING} (a proxy or an ACL refuses INFO)")
+    masters = router.masters()
+    answers = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
+    samples, silent = {}, ""
+    for master, (info, _) in zip(masters, answers, strict=True):
+        address = master.connector.place.removeprefix("redis at ")
+        if info:
+            samples[address] = Sample(_counters(info), identity=info.get("run_id", ""))
+        else:
+            silent = address
+    requests = {"UPDATE": 1 if has_hashes else 2}
+    if silent:  # the settings of the other masters say nothing about this one
+        gap = f"the counters of {silent} (no answer to INFO)"
+        return Reading(samples, gap=gap, requests_per_record=requests, silent=silent)
+    syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
+    setup = Setup(
+        syncs.waits,
+        copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
+        write_settings=syncs.settings,
+        settings=_merge_settings(_other_settings(*answer) for answer in answers),
+        layout=_layout(router, answers[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
+    )
+    if "MemoryDB" in answers[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
+        setup = Setup(settings=setup.settings, layout=setup.layout)
+    return Reading(samples, setup, syncs.gap, requests_per_record=requests)
+
+
+async def _read_in_time(router: Router, server: Server) -> _Answers:
+    """Read a master, within a time limit if there are several. A master that hangs must not use up the time in which
+    the others can be read."""
+    try:
+        async with asyncio.timeout(_ONE_OF_SEVERAL_S if len(router.masters()) > 1 else None):
+            return await _read_one(router, server)
+    except TimeoutError:
+        return _Answers({}, {})
+
+
+async def _read_one(router: Router, server: Server) -> _Answers:
+    info, settings = await info_of(router, server, "all"), {}
+    if not info:
+        return _Answers({}, {})
+    info |= await info_of(router, server, "debug")
+    for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, it takes only one
+        try:
+            answer = await router.demand(server, "CONFIG", "GET", name)
+        except ClusterError:
+            break
+        if answer:
+            settings[name] = answer[1].decode(errors="replace")
+    return _Answers(info, settings)
+
+
+def _counters(info: Mapping[str, str]) -> dict[str, float]:
+    counters = translated(_COUNTERS, info)
+    for name, text in info.items():
+        command = name.removeprefix("cmdstat_").partition("|")[0]
+        stats = re.match(r"calls=(\d+)(?:,usec=(\d+))?", text)
+        if stats is None:
+            continue
+        if command not in _NOT_COUNTED:
+            counters["requests"] = counters.get("requests", 0.0) + int(stats[1])
+        if stats[2] and command not in _NOT_TIMED:
+            shown = name.removeprefix("cmdstat_").replace("|", " ").upper()
+            counters |= {f"commands:{shown}": int(stats[1]), f"command_s:{shown}": int(stats[2]) / 1e6}
+    return counters
+
+
+def _syncs(info: Mapping[str, str], settings: Mapping[str, str]) -> _Syncs:
+    if info.get("aof_enabled") == "0":
+        return _Syncs(waits=False, settings={"appendonly": "no"})
+    if "aof_enabled" not in info or "appendfsync" not in settings:
+        return _Syncs(waits=None, settings={}, gap="whether Redis syncs its writes (it refuses CONFIG GET)")
+    if settings["appendfsync"] == "always" and settings.get(_PAUSES_SYNCS) == "yes":
+        gap = "which writes Redis syncs (none while it saves, or rewrites its log)"
+        return _Syncs(waits=None, settings=chosen(["appendfsync", _PAUSES_SYNCS], settings), gap=gap)
+    return _Syncs(waits=settings["appendfsync"] == "always", settings=chosen(["appendfsync"], settings))
+
+
+def _syncs_of_all(masters: Sequence[_Syncs]) -> _Syncs:
+    settings = _merge_settings(master.settings for master in masters)
+    if len({master.waits for master in masters} - {None}) > 1:
+        return _Syncs(waits=None, settings=settings, gap="which writes Redis syncs (its masters differ)")
+    if unknown := [master for master in masters if master.waits is None]:
+        return unknown[0]._replace(settings=settings)
+    return masters[0]._replace(settings=settings)
+
+
+def _other_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
+    memory = {"maxmemory": size_text(info.get("maxmemory")), "maxmemory-policy": info.get("maxmemory_policy")}
+    return chosen(_SETTINGS, {**settings, **memory})
+
+
+def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    """The settings of all masters. One in which they differ has a value such as ``always or no``."""
+    values: dict[str, set[str]] = {}
+    for settings in masters:
+        for name, value in settings.items():
+            values.setdefault(name, set()).add(value)
+    return {name: " or ".join(sorted(found)) for name, found in values.items()}
+
+
+def _layout(router: Router, info: Mapping[str, str], *, has_hashes: bool, is_scenario: bool) -> str:
+    records = "hashes" if has_hashes else "strings with JSON"
+    if is_scenario:
+        records = "keys"
+    if router.is_cluster:
+        count = len(router.masters())
+        return f"{records} in a cluster with {count:,} {'master' if count == 1 else 'masters'}"
+    if master := master_of(info):
+        return f"{records} on a replica of {master}"
+    return "" if has_hashes or is_scenario else records

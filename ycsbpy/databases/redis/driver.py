@@ -1,0 +1,231 @@
+"""The driver ``redis``. A record has the key ``TABLE/KEY``, and a batch is one pipeline for each server."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Self
+
+import hiredis
+
+from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.records import DONE, MISSING, Fields
+from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.redis.catalog import RedisCatalog
+from ycsbpy.databases.redis.checks import check_intent
+from ycsbpy.databases.redis.connection import RedisConnector, packed
+from ycsbpy.databases.redis.counters import info_of
+from ycsbpy.databases.redis.hashes import Hashes
+from ycsbpy.databases.redis.layouts import count_or_failure, record_key
+from ycsbpy.databases.redis.native import RedisPath
+from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
+from ycsbpy.databases.redis.roles import info_without_login, master_of, refuse_sentinel
+from ycsbpy.databases.redis.router import WRONG_SERVER, Router
+from ycsbpy.databases.redis.scenario_commands import check_call
+from ycsbpy.databases.redis.scenario_tables import RedisPrefixes
+from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS, RedisSessions
+from ycsbpy.databases.redis.strings import Strings
+from ycsbpy.databases.redis.watcher import RedisWatcher
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.redis.layouts import Write
+    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.ops import Operation
+
+__all__ = ["RedisDriver"]
+
+_NO_SCANS = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
+
+
+class RedisDriver(Driver):
+    name = "redis"
+    properties = PROPERTIES
+
+    def __init__(self, config: Config) -> None:
+        self._config = config
+        self._settings = RedisSettings.from_config(config)
+        renewals = Renewals(WRONG_SERVER)
+        self._router = Router(self._settings, renewals)
+        # A call that is given up closes its connection. The catalog's must not take operations with them.
+        self._for_catalog = Router(replace(self._settings, pool_size=0), renewals)
+        fields = Fields(config)
+        self._catalog = RedisCatalog(self._for_catalog, config.text("keyprefix"))
+        layout = Hashes if config.text("redis.datatype") == "hash" else Strings
+        self._layout = layout(self._router, fields, field_names(config))
+        self._server = "unknown"
+        self._info: Mapping[str, str] = {}
+        self._sessions: RedisSessions | None = None
+        self._runs_scenario = False
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls(config)
+
+    async def open(self) -> None:
+        try:
+            await self._router.open()
+        except ClusterError as error:
+            if isinstance(error.__cause__, hiredis.ReplyError):
+                await self._explain_refused_login(error)
+            raise
+        await self._for_catalog.open()
+        master = self._for_catalog.masters()[0]
+        info = await info_of(self._for_catalog, master)
+        refuse_sentinel(master.connector.place, info)
+        self._info = info
+        for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
+            if version := info.get(f"{product}_version"):
+                self._server = f"{product.title()} {version}"
+
+    async def _explain_refused_login(self, error: ClusterError) -> None:
+        """Raise a better error if the address is not a master's."""
+        connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
+        info = await info_without_login(connector)
+        refuse_sentinel(connector.place, info)
+        if master := master_of(info):
+            raise ClusterError(f"{error} (it is a replica of {master})") from error
+
+    async def expect_clients(self, count: int) -> None:
+        await self._router.expect_clients(count)
+
+    async def close(self) -> None:
+        if self._sessions is not None:
+            self._sessions.close()
+        await self._router.close()
+        await self._for_catalog.close()
+
+    def describe(self) -> Mapping[str, str]:
+        size = self._settings.pool_size
+        facts = {
+            "client": f"hiredis {hiredis.__version__}",
+            "server": self._server,
+            "address": self._address(),
+            "connections": "one for each client",
+            "writes": "plain commands",
+        }
+        if self._runs_scenario:
+            facts["connections"] = f"{size or 1:,} to each server, shared by the clients"
+            del facts["writes"]
+        elif size == 0:
+            facts["connections"] = "shared by all clients"
+            facts["remark"] = "all clients share one pipeline (redis.pool_size=0), which is less work for Redis"
+        elif size is not None:
+            facts["connections"] = f"up to {size:,} to each server"
+        return facts
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
+        """The sessions of scenarios, on connections of the engine."""
+        if self._sessions is None:
+            self._sessions = RedisSessions(self._settings, self._router)
+        return self._sessions
+
+    def catalog(self) -> RedisCatalog:
+        return self._catalog
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        key = record_key(table, key)
+        reply = await self._router.send(READS, key, self._layout.read(key, fields))
+        if type(reply) is Result:
+            return reply
+        return self._layout.result(reply, fields) or await self._without_fields(key)
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        return _NO_SCANS
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        return (await self._layout.insert([(record_key(table, key), values)]))[0]
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        key = record_key(table, key)
+        if not values:
+            return (await self._without_fields(key))._replace(row=None)
+        return (await self._layout.update([(key, values)]))[0]
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        key = record_key(table, key)
+        return _result_of_delete(await self._router.send(WRITES, key, packed((b"DEL", key))))
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        keys = [record_key(table, row.key) for row in rows]
+        commands = [(key, self._layout.read(key, row.fields)) for key, row in zip(keys, rows, strict=True)]
+        results = []
+        for key, row, reply in zip(keys, rows, await self._router.send_all(READS, commands), strict=True):
+            result = reply if type(reply) is Result else self._layout.result(reply, row.fields)
+            results.append(result or await self._without_fields(key))
+        return results
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await self._layout.insert(_writes(table, rows))
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        if not all(row.values for row in rows):
+            return [await self.update(table, row.key, row.values or {}) for row in rows]
+        return await self._layout.update(_writes(table, rows))
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        commands = [(key, packed((b"DEL", key))) for key, _ in _writes(table, rows)]
+        return [_result_of_delete(reply) for reply in await self._router.send_all(WRITES, commands)]
+
+    async def _without_fields(self, key: bytes) -> Result:
+        """The result of a read that has found none of its fields."""
+        reply = await self._router.send(READS, key, packed((b"EXISTS", key)))
+        if type(reply) is Result:
+            return reply
+        return Result(Outcome.OK, {}) if reply else MISSING
+
+    def _address(self) -> str:
+        return ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters())
+
+    def _check_job(self, intent: Intent) -> None:
+        self._runs_scenario = intent.is_scenario
+        if intent.transactions:
+            raise NotSupportedError(NO_TRANSACTIONS)
+        for warning in settings_without_effect(self._config):
+            intent.warn(warning)
+
+    async def _check_server(self, intent: Intent) -> None:
+        await check_intent(self._for_catalog, intent, self._info)
+
+    def _watcher(self) -> RedisWatcher:
+        has_hashes = isinstance(self._layout, Hashes)
+        has_info = self._server != "unknown"
+        return RedisWatcher(
+            self._for_catalog, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
+        )
+
+    def _native_path(self) -> RedisPath:
+        return RedisPath(self._config, self._settings, self._router)
+
+    _ycsbpy_capabilities = Capabilities(
+        has_server=True,
+        batches=True,
+        data_limits=DataLimits(scans=False),
+        address=_address,
+        reports_waits_to=lambda driver, say: driver.catalog().report_waits_to(say),
+        check_job=_check_job,
+        check_server=_check_server,
+        scenario_calls=frozenset({"command"}),
+        check_command=lambda _, arguments: check_call(arguments),
+        own_tables=lambda driver: RedisPrefixes(driver.catalog()),
+        watcher=_watcher,
+        native=_native_path,
+    )
+
+
+def _result_of_delete(reply: object) -> Result:
+    count = count_or_failure(reply)
+    if isinstance(count, Result):
+        return count
+    return DONE if count else MISSING
+
+
+def _writes(table: str, rows: Sequence[Operation]) -> list[Write]:
+    return [(record_key(table, row.key), row.values or {}) for row in rows]

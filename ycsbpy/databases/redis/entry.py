@@ -1,0 +1,36 @@
+"""Redis's names and URLs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.database_url import without_empty
+from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+
+if TYPE_CHECKING:
+    from ycsbpy.config.database_url import DatabaseUrl
+
+__all__ = ["REDIS"]
+
+
+def _read_url(url: DatabaseUrl) -> dict[str, str]:
+    values = without_empty(addr=url.address, username=url.user, password=url.password, db=url.db)
+    if url.scheme == "rediss":
+        values["tls"] = "true"
+    return values | url.options
+
+
+REDIS = ServerEntry(
+    name="redis",
+    title="Redis",
+    driver="ycsbpy.databases.redis.driver:RedisDriver",
+    libraries=("hiredis",),
+    extra=("hiredis>=3.0",),
+    url=UrlForm(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_read_url),
+    other_names=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
+    other_properties={
+        "host": "write redis.addr=HOST:PORT",
+        "port": "write redis.addr=HOST:PORT",
+        "cluster": "write redis.mode=cluster",
+    },
+)

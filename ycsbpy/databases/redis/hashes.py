@@ -1,0 +1,186 @@
+"""A record as a hash. The usual write is one ``HSET``, which answers how many of its fields are new.
+
+``HSET`` alone would keep the old fields of a record that an insert replaces, and would create a record that an update
+misses. Its answer shows when that may have happened, and further commands then put it right.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from itertools import chain
+from time import monotonic
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.records import DONE, MISSING
+from ycsbpy.databases.redis.connection import packed
+from ycsbpy.databases.redis.layouts import Layout, count_or_failure
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.databases.common.records import Fields
+    from ycsbpy.databases.redis.layouts import Write
+    from ycsbpy.databases.redis.router import Command, Router
+
+__all__ = ["Hashes", "from_pairs"]
+
+_CAREFUL_UPDATES = 1000
+"""After a miss, so many updates first ask whether their record exists. Readers could see what an update undoes."""
+_UNDO_S = 0.2
+"""How long another client may need to undo its update of a missing record."""
+_MOST_UNDOS = 3
+_MOST_DOUBTED = 10_000
+_PAUSE_S = 0.002
+_NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
+
+
+def from_pairs(reply: list[bytes]) -> dict[str, bytes] | None:
+    """The reply of ``HGETALL``; ``None`` if a name is no text."""
+    try:
+        return dict(zip(map(bytes.decode, reply[::2]), reply[1::2], strict=True))
+    except ValueError:
+        return None
+
+
+class Hashes(Layout):
+    def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
+        super().__init__(router, fields, names)
+        self._expects_old = True
+        """Whether the last insert met a record. The next ones then ask for the names of its fields in the same trip."""
+        self._careful_updates = 0
+        self._has_partial_records = False
+        self._doubted_until: dict[bytes, float] = {}
+        """The keys for which an update was undone. Other clients may have made the same mistake."""
+
+    def read(self, key: bytes, fields: Sequence[str] | None) -> bytes:
+        return packed((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
+
+    def result(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
+        if not fields:
+            return self._fields.result(from_pairs(reply), fields) if reply else MISSING
+        found = {name: value for name, value in zip(fields, reply, strict=True) if value is not None}
+        return self._fields.result(found, fields) if found else None
+
+    async def insert(self, writes: Sequence[Write]) -> list[Result]:
+        if not all(values for _, values in writes):
+            return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS for key, values in writes]
+        last, last_values = {key: place for place, (key, _) in enumerate(writes)}, dict(writes)
+        asked = [key for key, values in last_values.items() if self._expects_old or not self._is_whole(values)]
+        commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in asked)]
+        replies = await self._router.send_all(WRITES, commands)
+        stored_names = dict(zip(asked, replies[len(writes) :], strict=True))
+        results = [count if type(count) is Result else DONE for count in map(count_or_failure, replies[: len(writes)])]
+        for key, place in last.items():
+            if results[place] is not DONE:
+                continue
+            values, names = last_values[key], stored_names.get(key)
+            is_old = replies[place] < len(values) or (isinstance(names, list) and len(names) > len(values))
+            self._doubted_until.pop(key, None)
+            self._expects_old = is_old or not self._is_whole(values)
+            if is_old:
+                results[place] = await self._delete_other_fields(key, values, names)
+        return results
+
+    async def _delete_other_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:
+        if names is None:
+            names = await self._router.send(READS, key, packed((b"HKEYS", key)))
+        if type(names) is Result:
+            return _as_unknown(names)
+        if others := [name for name in names if name.decode(errors="replace") not in values]:
+            (reply,) = await self._write([(key, packed((b"HDEL", key, *others)))])
+            if type(reply) is Result:
+                return _as_unknown(reply)
+        return DONE
+
+    async def update(self, writes: Sequence[Write]) -> list[Result]:
+        ended: dict[bytes, Result] = {}
+        if self._careful_updates > 0:
+            self._careful_updates -= len(writes)
+            ended = await self._find_absent(list({key: None for key, _ in writes}))
+        sent = [(key, values) for key, values in writes if key not in ended]
+        replies = await self._write(list(map(_hset, sent)))
+        if not ended and not any(replies):
+            return [DONE] * len(writes)
+        left = iter(replies)
+        answers = [ended.get(key) or next(left) for key, _ in writes]
+        if added := _added_fields(sent, replies):
+            ended |= await self._undo_if_missing(added)
+        pairs = zip(writes, answers, strict=True)
+        return [answer if type(answer) is Result else ended.get(key, DONE) for (key, _), answer in pairs]
+
+    async def _write(self, commands: Sequence[Command]) -> list[int | Result]:
+        return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))
+
+    async def _undo_if_missing(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
+        """Undo the updates that may have created a record. Each client deletes only the fields that it has added, so
+        the last one leaves nothing. If the record is still there, they are written again. Returns the results for the
+        keys whose updates have not succeeded."""
+        ended: dict[bytes, Result] = {}
+        for _ in range(_MOST_UNDOS):
+            self._careful_updates = _CAREFUL_UPDATES
+            if len(self._doubted_until) > _MOST_DOUBTED:
+                self._doubted_until.clear()
+            self._doubted_until |= dict.fromkeys(added, monotonic() + _UNDO_S)
+            commands = [(key, packed((b"HDEL", key, *values))) for key, values in added.items()]
+            for key, reply in zip(added, await self._write(commands), strict=True):
+                if type(reply) is Result:
+                    ended[key] = _as_unknown(reply)
+            ended |= await self._find_absent([key for key in added if key not in ended])
+            again = [(key, values) for key, values in added.items() if key not in ended]
+            replies = await self._write(list(map(_hset, again)))
+            ended |= {key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result}
+            added = _added_fields(again, replies)
+            if not added or self._has_partial_records:
+                break
+        return ended
+
+    async def _find_absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
+        """The results for the keys that are not known to exist. A record that is not whole, or was just missing, may
+        consist of updates that other clients are about to undo. If a part stays, the table has such records, and nobody
+        waits again."""
+        ended: dict[bytes, Result] = {}
+        deadline = monotonic() + _UNDO_S
+        while True:
+            lengths = await self._router.send_all(READS, [(key, packed((b"HLEN", key))) for key in keys])
+            doubted, now = [], monotonic()
+            for key, length in zip(keys, lengths, strict=True):
+                if type(length) is Result:
+                    ended[key] = length
+                elif not length:
+                    ended[key] = MISSING
+                    self._careful_updates = _CAREFUL_UPDATES
+                elif length < len(self._names) and now > deadline:
+                    self._has_partial_records = True
+                elif length < len(self._names) or now < self._doubted_until.get(key, 0):
+                    doubted.append(key)
+            if not doubted or self._has_partial_records:
+                return ended
+            keys = doubted
+            await asyncio.sleep(_PAUSE_S)
+
+
+def _hset(write: Write) -> tuple[bytes, bytes]:
+    key, values = write
+    return key, packed((b"HSET", key, *chain.from_iterable(values.items())))
+
+
+def _added_fields(writes: Sequence[Write], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
+    """The fields that these writes have certainly added, with their last values. A batch can have a key twice."""
+    by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
+    for (key, values), reply in zip(writes, replies, strict=True):
+        if type(reply) is not Result:
+            by_key.setdefault(key, []).append((values, reply))
+    added = {}
+    for key, changes in by_key.items():
+        last = {name: value for values, _ in changes for name, value in values.items()}
+        if sum(count for _, count in changes) < len(last):
+            last = {name: last[name] for values, count in changes if count == len(values) for name in values}
+        if last:
+            added[key] = last
+    return added
+
+
+def _as_unknown(failure: Result) -> Result:
+    return failure._replace(outcome=Outcome.UNKNOWN)

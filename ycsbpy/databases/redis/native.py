@@ -1,0 +1,170 @@
+"""Redis in the native engine (``ext/servers/redis/``). Each master of a cluster has a pool; the router finds them."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from contextvars import copy_context
+from typing import TYPE_CHECKING
+
+from hiredis import ReplyError
+
+from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.records import json_obstacle, needs_no_escapes
+from ycsbpy.databases.redis.connection import RedisConnector, check_login
+from ycsbpy.databases.redis.layouts import record_key
+from ycsbpy.databases.redis.router import named_address, refusal
+from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import OpKind
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.redis.properties import Address, RedisSettings
+    from ycsbpy.databases.redis.router import Router
+    from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.ops import Operation, Result
+
+__all__ = ["RedisPath", "log_in"]
+
+_LONGEST_LINE = 4096
+
+
+class RedisPath(ServerPath):
+    codec = "redis"
+
+    def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
+        self.place = router.masters()[0].connector.place
+        self.renewals = router.renewals
+        self.seconds, self.connect_seconds = settings.call_seconds, settings.dial_seconds
+        self._config, self._settings, self._router = config, settings, router
+        self._is_hash = config.text("redis.datatype") == "hash"
+        self._lock = threading.Lock()
+        self._addresses: list[Address] = []
+        """By the number of their pool."""
+        self._used: set[int] = set()
+        """The pools of the masters, and of the nodes to which they have redirected calls."""
+        self._ranges: list[int] = []
+        self._take_slots()
+
+    def obstacle(self, work: NativeWork) -> str:
+        if self._settings.is_cluster and work.batch > 1:
+            return "a batch is divided among the nodes of the cluster"
+        if not self._is_hash and (reason := json_obstacle(self._config)):
+            return reason
+        return super().obstacle(work)
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(
+            fields=field_names(self._config),
+            is_plain_name=lambda name: self._is_hash or needs_no_escapes(name),
+            batch_obstacle=self._batch_obstacle,
+        )
+
+    def _batch_obstacle(self, rows: Sequence[Operation]) -> str:
+        """Why the engine cannot send a batch; empty if it can. The codecs keep the updates of one key in their order
+        only if these look like those of a built-in workload: all have the same fields, or each has one field of
+        several."""
+        if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
+            return ""
+        first_fields: dict[bytes, list[str]] = {}
+        for row in rows:
+            fields = list(row.values or ())
+            first = first_fields.setdefault(row.key, fields)
+            if fields != first and not len(fields) == len(first) == 1 < self._config.integer("fieldcount"):
+                return "updates one key twice, with different fields"
+        return ""
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        size = self._settings.connections_for(clients, len(self._router.masters()))
+        with self._lock:
+            return dict.fromkeys(self._used, size)
+
+    async def prepare(self) -> None:
+        self._loop, self._context = asyncio.get_running_loop(), copy_context()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        connector = RedisConnector(self._settings, self._addresses[pool], self.renewals)
+        if pool not in self._used:
+            raise ClusterError(f"{connector.place} is no longer a master")
+        await log_in(wire, connector)
+        return [pool]
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        return refusal(ReplyError(message))
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        settings = self._settings
+        if topic == "settings":
+            flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
+            return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._ranges]
+        redirecting_pool, node = words
+        address = named_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
+        if address is None:
+            return []
+        with self._lock:
+            pool = self._pool_of(address)
+            self._used.add(pool)
+        self._loop.call_soon_threadsafe(self._was_redirected, context=self._context)
+        return [pool]
+
+    def lost(self, pool: int) -> None:
+        if self._settings.is_cluster:
+            self._router.refresh_soon(self._slots_were_read)  # a replica may have taken over
+
+    def _was_redirected(self) -> None:
+        self._resize()
+        self._router.refresh_soon(self._slots_were_read)
+
+    def _slots_were_read(self) -> None:
+        if self._take_slots():
+            self._resize()
+            self.connections.tell(self._ranges)
+
+    def _resize(self) -> None:
+        self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
+
+    def _take_slots(self) -> bool:
+        """Copy the router's ranges of slots, and return whether they have changed."""
+        with self._lock:
+            ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.ranges()]
+            words = [number for each in ranges for number in each]
+            if words == self._ranges:
+                return False
+            self._ranges, self._used = words, {pool for _, _, pool in ranges}
+        return True
+
+    def _pool_of(self, address: Address) -> int:
+        if address not in self._addresses:
+            self._addresses.append(address)
+        return self._addresses.index(address)
+
+
+async def log_in(wire: Wire, connector: RedisConnector) -> None:
+    """Connect the wire to the connector's server, and log in. Raises ``ClusterError``."""
+    host, port = connector.node
+    try:
+        await wire.connect((host, port) if port else host)
+        if connector.tls is not None:
+            await wire.start_tls(connector.tls, host)
+        for command in connector.login():
+            await wire.send(command)
+            check_login(command, await _read_status(wire))
+    except (OSError, ReplyError) as error:
+        raise ClusterError(f"cannot connect to {connector.place}: {connector.why_not(error)}") from None
+
+
+async def _read_status(wire: Wire) -> bytes | ReplyError:
+    line = b""
+    while not line.endswith(b"\r\n"):
+        line += await wire.receive(1)
+        if line[:1] not in b"+-" or len(line) > _LONGEST_LINE:
+            raise ConnectionError("it does not speak the protocol of Redis")
+    if line.startswith(b"-"):
+        return ReplyError(line[1:-2].decode(errors="replace"))
+    return line[1:-2]

@@ -1,0 +1,184 @@
+"""go-ycsb's properties for Redis, and the settings that follow from them."""
+
+from __future__ import annotations
+
+import math
+import re
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Self
+
+from ycsbpy.config.property_class import Property, Refusal
+from ycsbpy.config.values import Kind
+from ycsbpy.databases.common.settings import go_seconds, go_time_property, host_and_port, of_go_ycsb
+from ycsbpy.databases.common.tls import tls_context
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.tls import TlsContext
+
+__all__ = ["PROPERTIES", "Address", "RedisSettings", "settings_without_effect"]
+
+Address = tuple[str, int]
+"""A host and a port, or the path of a socket and 0."""
+
+_TLS_FILES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_key"}
+_SKIP_VERIFY = "redis.tls_insecure_skip_verify"
+_LIMITS = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
+_SPARE_CONNECTIONS = 8
+_ONCE = "no command is sent twice, because a retry would hide a lost answer"
+_MASTERS = "all commands go to the masters"
+_STAY_OPEN = "connections stay open until the end"
+
+
+def _refused_property(name: str, kind: Kind, default: str | None, why: str) -> Property:
+    return Property(f"redis.{name}", kind, default, f"Not supported: {why}.", refused=(Refusal(why),))
+
+
+_OF_GO_YCSB = of_go_ycsb(
+    Property("redis.mode", Kind.CHOICE, "single", "One server, or a Redis Cluster.", choices=("single", "cluster")),
+    Property(
+        "redis.addr",
+        Kind.TEXT,
+        "localhost:6379",
+        "The server's address; for a cluster, one or more of its nodes, separated by semicolons or commas.",
+        minimum=1,
+    ),
+    Property("redis.network", Kind.CHOICE, "tcp", "With unix, redis.addr is a socket's path.", choices=("tcp", "unix")),
+    Property("redis.db", Kind.INT, "0", "The number of the database. A cluster has only 0.", minimum=0),
+    Property("redis.username", Kind.TEXT, "", "The user, if it is not the default one."),
+    Property("redis.password", Kind.TEXT, "", "The password."),
+    Property(
+        "redis.datatype",
+        Kind.CHOICE,
+        "hash",
+        "A record is a hash, or a string with a JSON object.",
+        choices=("hash", "string", "json"),
+        refused=(Refusal("RedisJSON is not supported; use hash or string", ("json",)),),
+    ),
+    Property(
+        "redis.pool_size",
+        Kind.INT,
+        None,
+        "Connections to each server, with one call at a time on each. With 0, all clients share one pipeline.",
+        minimum=0,
+        maximum=100_000,
+        unset="one for each client",
+    ),
+    Property(
+        "redis.max_redirects",
+        Kind.INT,
+        "0",
+        "How often a cluster may send a command on to another node; 0 means 3, and -1 never.",
+        minimum=-1,
+        maximum=100,
+    ),
+    go_time_property("redis.dial_timeout", "5s", "Time limit for making a connection."),
+    go_time_property(
+        "redis.read_timeout",
+        "3s",
+        "Time limit of one call, including the wait for a connection. A write that was sent and exceeds it counts as "
+        "unknown.",
+    ),
+    go_time_property("redis.write_timeout", None, "Replaces redis.read_timeout if it is longer."),
+    go_time_property("redis.pool_timeout", None, "Replaces redis.read_timeout if it is longer."),
+    Property("redis.tls_ca", Kind.PATH, "", "The file of the CA's certificate. Any redis.tls_ property turns on TLS."),
+    Property("redis.tls_cert", Kind.PATH, "", "The file of the client's certificate."),
+    Property("redis.tls_key", Kind.PATH, "", "The file of its key."),
+    Property(_SKIP_VERIFY, Kind.BOOL, "false", "Accept any certificate of the server."),
+    Property(
+        "redis.max_retries",
+        Kind.INT,
+        "0",
+        f"Only 0 and -1 are supported: {_ONCE}.",
+        aliases=(("-1", "0"),),
+        refused=(Refusal(_ONCE),),
+    ),
+    *(_refused_property(name, Kind.TEXT, None, _ONCE) for name in ("min_retry_backoff", "max_retry_backoff")),
+    *(
+        _refused_property(name, Kind.BOOL, "false", _MASTERS)
+        for name in ("read_only", "route_by_latency", "route_randomly")
+    ),
+    *(_refused_property(name, Kind.TEXT, "-1", _STAY_OPEN) for name in ("max_conn_age", "idle_timeout")),
+    *(_refused_property(name, Kind.INT, None, _STAY_OPEN) for name in ("min_idle_conns", "max_idle_conns")),
+)
+PROPERTIES = (
+    *_OF_GO_YCSB,
+    Property("redis.tls", Kind.BOOL, "false", "Use TLS. Without redis.tls_ca, the system's authorities are trusted."),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class RedisSettings:
+    addresses: tuple[Address, ...]
+    is_cluster: bool
+    db: int
+    username: str
+    password: str = field(repr=False)
+    tls: TlsContext | None
+    pool_size: int | None
+    """``None`` means a connection for each client, and 0 one for all."""
+    redirects: int
+    dial_seconds: float
+    call_seconds: float
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        """Raises ``PropertyError``."""
+        is_cluster, tls = config.text("redis.mode") == "cluster", _tls(config)
+        if is_cluster and config.integer("redis.db"):
+            raise config.error("redis.db", "a cluster has only the database 0")
+        if config.text("redis.username") and not config.text("redis.password"):
+            raise config.error("redis.username", "needs redis.password too")
+        if config.text("redis.network") == "unix":
+            if is_cluster or tls:
+                raise config.error("redis.network", "unix is for a single server without TLS")
+            addresses: tuple[Address, ...] = ((config.text("redis.addr"), 0),)
+        else:
+            if "://" in config.text("redis.addr"):
+                raise config.error("redis.addr", "takes HOST:PORT; write the URL in place of the database's name")
+            parts = re.split("[;,]", re.sub("[;,]$", "", config.text("redis.addr")))
+            addresses = tuple(host_and_port(config, "redis.addr", part, 6379) for part in parts)
+        if len(addresses) > 1 and not is_cluster:
+            raise config.error("redis.addr", "has several addresses, which needs redis.mode=cluster")
+        return cls(
+            addresses=addresses,
+            is_cluster=is_cluster,
+            db=config.integer("redis.db"),
+            username=config.text("redis.username"),
+            password=config.text("redis.password"),
+            tls=tls,
+            pool_size=None if config.value("redis.pool_size") is None else config.integer("redis.pool_size"),
+            redirects=max(0, config.integer("redis.max_redirects") or 3),
+            dial_seconds=go_seconds(config, "redis.dial_timeout"),
+            call_seconds=max(go_seconds(config, name) for name in _LIMITS),
+        )
+
+    def connections_for(self, clients: int, masters: int) -> int:
+        """How many each master gets before a phase. In a large cluster, not all clients use the same one at once."""
+        if self.pool_size is None:
+            return min(clients, _SPARE_CONNECTIONS + math.ceil(3 * clients / masters))
+        return max(1, min(clients, self.pool_size))
+
+
+def settings_without_effect(config: Config) -> Iterator[str]:
+    """A warning for each property that the user has set, and that another one overrules."""
+    longest = max(_LIMITS, key=lambda name: go_seconds(config, name))
+    limit_s = go_seconds(config, longest)
+    for name in _LIMITS:
+        if config.was_set(name) and 0 < go_seconds(config, name) < limit_s:
+            yield f"{name} has no effect: a call has one time limit, which is the {limit_s:g} s of {longest}"
+    if config.integer("redis.max_redirects") > 0 and config.text("redis.mode") != "cluster":
+        yield "redis.max_redirects has no effect without redis.mode=cluster"
+    needs_tls = [name for name in (*_TLS_FILES.values(), _SKIP_VERIFY) if config.value(name)]
+    if needs_tls and config.was_set("redis.tls") and not config.boolean("redis.tls"):
+        yield f"redis.tls=false has no effect, because {needs_tls[0]} turns on TLS"
+    if 0 < (config.optional_integer("redis.pool_size") or 0) < config.integer("native.threads"):
+        yield "redis.pool_size is exceeded, because each of the native.threads needs a connection"
+
+
+def _tls(config: Config) -> TlsContext | None:
+    if not any(map(config.value, ("redis.tls", *_TLS_FILES.values(), _SKIP_VERIFY))):
+        return None
+    return tls_context(config, **_TLS_FILES, check="nothing" if config.boolean(_SKIP_VERIFY) else "name")

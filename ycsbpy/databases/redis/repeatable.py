@@ -1,0 +1,29 @@
+"""Which commands of a scenario's load change nothing when ``--resume`` sends them a second time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ycsbpy._native.channels import command_word
+from ycsbpy.databases.redis.scenario_commands import CommandTable, Words, check_words
+
+__all__ = ["can_repeat"]
+
+_SETTING = frozenset(
+    """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
+    DEL UNLINK HDEL SREM ZREM EXPIRE PEXPIRE EXPIREAT PEXPIREAT HEXPIRE PERSIST MULTI EXEC""".split()  # noqa: SIM905  shorter
+)
+
+
+def can_repeat(commands: CommandTable, arguments: Any) -> bool:
+    """Judge the arguments of ``db.command``: one command, or a list of them."""
+    pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
+    return all(_can_repeat_command(commands, words) for words in pipeline)
+
+
+def _can_repeat_command(commands: CommandTable, words: Words) -> bool:
+    check_words(words)
+    info = commands.find(words)
+    if info.name == "ZADD":
+        return all(command_word(word).upper() != b"INCR" for word in words[2:-2])
+    return info.only_reads or info.name in _SETTING

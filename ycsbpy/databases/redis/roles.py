@@ -1,0 +1,68 @@
+"""Recognises an address that is a Sentinel's or a replica's, and names the master that the user has probably meant."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.settings import address_text
+from ycsbpy.databases.redis.connection import packed
+from ycsbpy.errors import NotSupportedError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.databases.redis.connection import RedisConnector
+
+__all__ = ["info_fields", "info_without_login", "master_of", "refuse_sentinel"]
+
+_WATCHED = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
+_MOST_NAMED = 3
+
+
+def info_fields(reply: object) -> dict[str, str]:
+    """The fields of a reply to ``INFO``; none if it is an error."""
+    if not isinstance(reply, bytes):
+        return {}
+    return dict(re.findall(r"^([\w|]+):(\S+)", reply.decode(errors="replace"), re.MULTILINE))
+
+
+async def info_without_login(connector: RedisConnector) -> dict[str, str]:
+    """Ask for ``INFO`` although the login has failed. A Sentinel refuses ``SELECT`` and the password of its masters,
+    but may still answer this."""
+    try:
+        async with asyncio.timeout(connector.seconds):
+            connection = await connector.dial()
+            try:
+                replies = await connection.ask_all([*connector.login(), packed(("INFO",))])
+            finally:
+                connection.abort()
+    except OSError:
+        return {}
+    return info_fields(replies[-1])
+
+
+def master_of(info: Mapping[str, str]) -> str:
+    """The address of a replica's master; empty for any other server."""
+    if info.get("role") != "slave" or not info.get("master_port", "").isdecimal():
+        return ""
+    return printable(address_text(info.get("master_host", ""), int(info["master_port"])))
+
+
+def refuse_sentinel(place: str, info: Mapping[str, str]) -> None:
+    """Raises ``NotSupportedError`` if the server with this ``INFO`` is a Sentinel."""
+    if "sentinel_masters" not in info:
+        return
+    masters = [
+        f"{printable(address_text(watched['host'], int(watched['port'])))} ({printable(watched['name'])})"
+        for watched in map(_WATCHED.match, info.values())
+        if watched
+    ]
+    advice = "it watches no master"
+    if masters:
+        advice = f"set redis.addr to its master, {' or '.join(masters[:_MOST_NAMED])}"
+    if len(masters) > _MOST_NAMED:
+        advice += f" or one of {len(masters) - _MOST_NAMED:,} more"
+    raise NotSupportedError(f"{place} is a Sentinel, which stores no records; {advice}")

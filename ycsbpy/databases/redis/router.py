@@ -1,0 +1,277 @@
+"""Sends each command to the server that has its key. In a cluster, it follows slots that move and masters that fail."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from binascii import crc_hqx
+from contextlib import suppress
+from itertools import groupby
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from hiredis import ReplyError
+
+from ycsbpy.databases.common.calls import Calls
+from ycsbpy.databases.common.connections import Connections, Pool, SharedConnection, one_line
+from ycsbpy.databases.redis.connection import Connection, RedisConnector, packed
+from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from ycsbpy.databases.common.renewals import Renewals
+    from ycsbpy.databases.redis.properties import Address, RedisSettings
+
+__all__ = ["WRONG_SERVER", "Command", "Router", "Server", "named_address", "refusal", "slot_of"]
+
+Server = Connections[Connection]
+
+Command = tuple[bytes, bytes]
+"""A key, and a packed command about it."""
+
+WRONG_SERVER = ("readonly", "masterdown")
+"""The errors of a replica."""
+
+_SLOTS = 16384
+_REFRESH_PAUSE_S = 0.5
+_LEAST_CLIENTS = 8
+"""Outside of a phase, as in ``verify data``."""
+_ASKING = packed(("ASKING",))
+_FAILURES = (ReplyError, Result)
+_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
+_NODE = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
+_NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
+"""Errors of Redis itself. Others may come from a proxy that has lost the answer."""
+_HINTS = {
+    "MOVED": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
+    "WRONGTYPE": "was the table loaded with another redis.datatype?",
+}
+
+
+def slot_of(key: bytes) -> int:
+    """The slot of a key in a cluster. If the key has a tag in braces, only that counts."""
+    if (begin := key.find(b"{") + 1) and (end := key.find(b"}", begin)) > begin:
+        key = key[begin:end]
+    return crc_hqx(key, 0) % _SLOTS
+
+
+def named_address(text: str, by: Address) -> Address | None:
+    """The node that another one names as ``HOST:PORT``. One without a host is on the same machine."""
+    node = _NODE.fullmatch(text)
+    if node is None or int(node["port"]) >= 2**16:
+        return None
+    own_host, _ = by
+    return node["host"] or own_host, int(node["port"])
+
+
+def refusal(error: Exception) -> Result | None:
+    if not isinstance(error, ReplyError):
+        return None
+    text = one_line(error)
+    code = text.partition(" ")[0]
+    outcome = Outcome.FAILED if _NOT_DONE.match(text) else Outcome.UNKNOWN
+    name = code.lower() if code.isalpha() and code.isupper() else "err"
+    return Result(outcome, error=name, detail=f"{text} ({_HINTS[code]})" if code in _HINTS else text)
+
+
+class Redirect(NamedTuple):
+    server: Server
+    needs_asking: bool
+    """Whether the slot is still moving there, so that ``ASKING`` must come before the command."""
+
+
+class Router:
+    """Knows the master of each slot, and keeps the connections to all servers. ``send`` and ``send_all`` return a reply
+    of the server, or the ``Result`` of a failure."""
+
+    def __init__(self, settings: RedisSettings, renewals: Renewals) -> None:
+        self.renewals = renewals
+        self._settings = settings
+        self._calls = Calls(settings.call_seconds, refusal)
+        self._clients = _LEAST_CLIENTS
+        self._servers: dict[Address, Server] = {}
+        seeds = [self._server(address) for address in settings.addresses]
+        self._owners = [seeds[0]] * _SLOTS
+        self._refreshing: asyncio.Task[None] | None = None
+
+    async def open(self) -> None:
+        """Raises ``ClusterError``."""
+        if self._settings.is_cluster:
+            await self._read_slots()
+        for master in self.masters():
+            await master.open()
+
+    async def expect_clients(self, count: int) -> None:
+        self._clients = max(self._clients, count)
+        for server in self._servers.values():
+            if isinstance(server, Pool) and self._settings.pool_size is None:
+                server.size = self._clients
+        masters = self.masters()
+        for master in masters:
+            if isinstance(master, Pool):
+                await master.fill(self._settings.connections_for(count, len(masters)))
+            else:
+                await master.open()
+
+    async def close(self) -> None:
+        if self._refreshing is not None:
+            self._refreshing.cancel()
+            await asyncio.wait([self._refreshing])
+        self._calls.close()
+        for server in self._servers.values():
+            server.close()
+
+    def retire_connections(self) -> None:
+        """Let the next call to each master connect again."""
+        for master in self.masters():
+            while (connection := master.take_idle()) is not None:
+                master.retire(connection)
+
+    @property
+    def is_cluster(self) -> bool:
+        return self._settings.is_cluster
+
+    def masters(self) -> list[Server]:
+        return list(dict.fromkeys(self._owners))
+
+    def ranges(self) -> Iterator[tuple[int, int, Address]]:
+        """The first slot of each range, its end, and its master."""
+        end = 0
+        for master, slots in groupby(self._owners):
+            first, end = end, end + len(list(slots))
+            yield first, end, _address_of(master)
+
+    async def demand(self, server: Server, *words: bytes | str | int) -> Any:
+        """A command without a key, for one server. Raises ``ClusterError``."""
+        return await self._calls.ask(server, Connection.demand, *words)
+
+    async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
+        server = self.owner(key)
+        reply = await self._calls.run(server, if_lost, Connection.ask, command)
+        if type(reply) in _FAILURES:
+            return await self._follow_redirects(if_lost, (key, command), server, reply)
+        return reply
+
+    async def send_all(self, if_lost: Outcome, commands: Sequence[Command]) -> list[Any]:
+        """One pipeline for each server. Commands about the same key keep their order."""
+        if len(commands) == 1:
+            return [await self.send(if_lost, *commands[0])]
+        replies: list[Any] = [None] * len(commands)
+        places: dict[Server, list[int]] = {}
+        for place, (key, _) in enumerate(commands):
+            places.setdefault(self.owner(key), []).append(place)
+
+        async def send_to(server: Server) -> None:
+            pipeline = [commands[place][1] for place in places[server]]
+            answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            for number, place in enumerate(places[server]):
+                replies[place] = answer if isinstance(answer, Result) else answer[number]
+                if type(replies[place]) in _FAILURES:
+                    replies[place] = await self._follow_redirects(if_lost, commands[place], server, replies[place])
+
+        if len(places) == 1:
+            await send_to(*places)
+        else:
+            await asyncio.gather(*map(send_to, places))
+        return replies
+
+    def owner(self, key: bytes) -> Server:
+        return self._owners[slot_of(key) if self._settings.is_cluster else 0]
+
+    def redirect(self, server: Server, reply: object) -> Redirect | None:
+        """Where a reply of this server sends a command; ``None`` for any other reply. A moved slot is noted."""
+        if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
+            return None
+        address, slot = named_address(redirect["node"], _address_of(server)), int(redirect["slot"])
+        if address is None or slot >= _SLOTS:
+            return None
+        target = self._server(address)
+        if redirect["kind"] == "MOVED" and self._owners[slot] is not target:
+            self._owners[slot] = target
+            connection_log().disturbed()
+            self.refresh_soon()
+        return Redirect(target, needs_asking=redirect["kind"] == "ASK")
+
+    def suspect_failover(self) -> None:
+        """A node has not answered, so a replica may have taken over."""
+        if self._settings.is_cluster:
+            self.refresh_soon()
+
+    def _server(self, address: Address) -> Server:
+        if address not in self._servers:
+            connector, size = RedisConnector(self._settings, address, self.renewals), self._settings.pool_size
+            self._servers[address] = (
+                SharedConnection(connector) if size == 0 else Pool(connector, size or self._clients)
+            )
+        return self._servers[address]
+
+    def _named_by(self, server: Server, host: str, port: int) -> Server:
+        """A node that another one names. One without a host is on the same machine."""
+        own_host, _ = _address_of(server)
+        return self._server((host or own_host, port))
+
+    async def _follow_redirects(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
+        """Send a command on to the node that a reply names. A node that redirects a command has not executed it, so it
+        can be sent again."""
+        _, data = command
+        for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
+            if (redirect := self.redirect(server, reply)) is None:
+                break
+            server = redirect.server
+            pipeline = [_ASKING, data] if redirect.needs_asking else [data]
+            answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            reply = answer if isinstance(answer, Result) else answer[-1]
+        if isinstance(reply, ReplyError) and (failure := refusal(reply)):
+            if self.renewals.is_sign(failure):
+                self.renewals.note_sign(server.connector.place, failure.detail)
+            return failure._replace(outcome=min(failure.outcome, if_lost))
+        if isinstance(reply, Result):
+            self.suspect_failover()
+        return reply
+
+    def refresh_soon(self, then: Callable[[], None] = lambda: None) -> None:
+        """Read the slots again, unless that has just been done."""
+
+        async def refresh() -> None:
+            with suppress(ClusterError):  # the next failure asks again
+                owners = list(self._owners)
+                await self._read_slots()
+                if self._owners != owners:
+                    connection_log().disturbed()
+                then()
+            await asyncio.sleep(_REFRESH_PAUSE_S)
+
+        if self._refreshing is None or self._refreshing.done():
+            self._refreshing = asyncio.create_task(refresh())
+
+    async def _read_slots(self) -> None:
+        """Ask the known nodes in turn, the connected ones first. Raises the ``ClusterError`` of the first one."""
+        errors = []
+        for server in sorted(self._servers.values(), key=_is_unconnected):
+            try:
+                ranges = await self.demand(server, "CLUSTER", "SLOTS")
+            except ClusterError as error:
+                errors.append(error)
+                continue
+            if not ranges:
+                errors.append(ClusterError(f"{server.connector.place}: its cluster has no slots yet"))
+                continue
+            for first, last, master, *replicas in ranges:
+                nodes = [self._named_by(server, (host or b"").decode(), port) for host, port, *_ in (master, *replicas)]
+                self._owners[first : last + 1] = [nodes[0]] * (last + 1 - first)
+            return
+        raise errors[0]
+
+
+def _address_of(server: Server) -> Address:
+    assert isinstance(server.connector, RedisConnector)
+    return server.connector.node
+
+
+def _is_unconnected(server: Server) -> bool:
+    connection = server.take_idle()
+    if connection is not None:
+        server.give_back(connection)
+    return connection is None

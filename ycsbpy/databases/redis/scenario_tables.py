@@ -1,0 +1,79 @@
+"""The ``tables`` of a scenario on Redis are prefixes of keys. One exists while a key begins with it."""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import aclosing
+from functools import partial
+from time import monotonic
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.redis.catalog import PROGRESS_S
+from ycsbpy.databases.redis.layouts import notes_key
+from ycsbpy.databases.redis.repeatable import can_repeat
+from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.errors import UsageError
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, Callable, Sequence
+
+    from ycsbpy.databases.redis.catalog import RedisCatalog
+    from ycsbpy.drivers.own_tables import DatabaseObject
+
+__all__ = ["RedisPrefixes"]
+
+_NOTES = notes_key("")
+_UNLINK_ALL = "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
+
+
+class RedisPrefixes(OwnTables):
+    noun = "prefix"
+
+    def __init__(self, catalog: RedisCatalog) -> None:
+        self._catalog = catalog
+
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+        return {name: "" for name in names if not await self.are_empty([name])}
+
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        return dict.fromkeys(names, "")
+
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        for name in names:
+            if not await self._catalog.has_no_keys(self._pages(name), f"the prefix {printable(name)}"):
+                return False
+        return True
+
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
+        deleted, said_s = 0, monotonic()
+        for name in names:
+            async for keys in self._pages(name):
+                await self._catalog.unlink(keys)
+                deleted += len(keys)
+                if monotonic() - said_s >= PROGRESS_S:
+                    said_s = monotonic()
+                    say(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
+
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
+        return f'(on each master) EVAL "{_UNLINK_ALL}" 0 {" ".join(patterns)}'
+
+    async def is_spread(self) -> bool:
+        return self._catalog.is_cluster
+
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        return partial(can_repeat, await self._catalog.commands())
+
+    async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
+        """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""
+        prefix = name.encode(errors="surrogateescape")
+        if prefix.startswith(_NOTES):
+            raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its notes there")
+        async with aclosing(self._catalog.pages(prefix)) as pages:
+            async for keys in pages:
+                yield [key for key in keys if not key.startswith(_NOTES)]

@@ -1,0 +1,429 @@
+"""The commands of a scenario on Redis.
+
+All clients share a connection to each server, and the commands of one call are never mixed with others on it. In a
+cluster, a pipeline is divided into parts, which go to the masters of their keys. Only what a node has redirected or
+postponed (``TRYAGAIN``) is sent twice.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import itertools
+from dataclasses import dataclass
+from time import monotonic_ns
+from typing import TYPE_CHECKING, Any, Self
+
+from ycsbpy._native.channels import command_word, packed_command
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.common.calls import take_connection
+from ycsbpy.databases.redis.channels import Lane, failure_of
+from ycsbpy.databases.redis.router import refusal, slot_of
+from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
+from ycsbpy.drivers.places import PLACED_CALLS
+from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
+from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ycsbpy._native.channels import Exchange, RedisChannel, Statement
+    from ycsbpy.databases.redis.properties import RedisSettings
+    from ycsbpy.databases.redis.router import Router, Server
+    from ycsbpy.databases.redis.scenario_commands import CommandInfo, Words
+
+__all__ = ["NO_TRANSACTIONS", "RedisSessions"]
+
+NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
+
+_MOST_KNOWN = 1000
+_ASKING = packed_command(["ASKING"])
+_POSTPONED = "TRYAGAIN Multiple keys request during rehashing of slot"
+"""A node says this before it executes a command. A script that has written something can give other such errors."""
+_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.001, 0.1
+_FOR_ALL_MASTERS = frozenset(
+    {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
+    | {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH"}
+)
+"""One node of a cluster would do only its share of these."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Command:
+    """A command, whatever its keys and values are."""
+
+    info: CommandInfo
+    counts: Statement
+    writes: int
+    """1 if it may write, else 0."""
+    reads_key: bool
+    """Whether its reply is a hit or a miss. That of a script is neither."""
+
+    def count_success(self, reply: object, ns: int) -> None:
+        self.counts.note(ns, False)
+        if self.reads_key and self.info.has_found(reply):
+            self.counts.keys_found += 1
+        elif self.reads_key:
+            self.counts.keys_absent += 1
+
+
+@dataclass(slots=True)
+class _Part:
+    """Commands that go to one server together."""
+
+    server: Server
+    commands: Sequence[_Command]
+    data: bytes
+    key: bytes = b""
+    """In a pipeline for a cluster, one of its keys."""
+
+
+class RedisSessions(Sessions):
+    """What the operations of a scenario share: the connections, and what is known about their commands."""
+
+    def __init__(self, settings: RedisSettings, router: Router) -> None:
+        self.router, self.table = router, CommandTable()
+        self.is_cluster, self.redirects = settings.is_cluster, settings.redirects
+        self.seconds = self.connect_seconds = settings.call_seconds
+        self.statements = StatementTally()
+        self.known: dict[object, _Command] = {}
+        """The commands that need no further look, by their first word as the user has written it."""
+        self.known_marks: dict[object, _Command] = {}
+        """The same for ``MULTI`` and ``EXEC``, which are right only in a pipeline and without further words."""
+        self._most_lanes = settings.pool_size or 1
+        self.lanes = [Lane(router, self.seconds)]
+        self._turns = itertools.count()
+        self.free_lanes: list[Lane] = []
+        """With ``redis.pool_size``: those that no operation uses."""
+        self._unmeasured_lane = Lane(router, max(self.seconds, UNMEASURED_S))
+        self.only_reads = False
+
+    def session(self) -> RedisSession:
+        if self.free_lanes:
+            return RedisSession(self, self.free_lanes.pop(0), is_its_own=True)
+        return RedisSession(self, self.lanes[next(self._turns) % len(self.lanes)], is_its_own=False)
+
+    def check_transaction(self, isolation: str) -> None:
+        raise NotSupportedError(NO_TRANSACTIONS)
+
+    def counted_as(self, kind: int) -> Self:
+        other = copy.copy(self)
+        other.statements, other.known, other.known_marks = StatementTally(), {}, {}
+        return other
+
+    def unmeasured(self, *, only_reads: bool) -> Self:
+        other = self.counted_as(0)
+        other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
+        other.lanes, other.free_lanes = [self._unmeasured_lane], []
+        return other
+
+    async def connect(self, clients: int) -> None:
+        await self.table.read(self.router.masters())
+        while len(self.lanes) < min(clients, self._most_lanes):
+            self.lanes.append(Lane(self.router, self.seconds))
+        self.free_lanes[:] = self.lanes if len(self.lanes) > 1 else []
+        for lane, master in itertools.product(self.lanes, self.router.masters()):
+            await lane[master].open()
+
+    def close(self) -> None:
+        for lane in (*self.lanes, self._unmeasured_lane):
+            lane.close()
+
+    def find(self, words: Words) -> _Command:
+        """Look up a command that is not among the ``known`` ones. Raises ``UsageError`` if it is not allowed."""
+        info = self.table.find(words)
+        if self.only_reads and not info.only_reads:
+            advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to only read"
+            raise UsageError(f"{CANNOT_WRITE}; {advice}")
+        reads_key = info.only_reads and info.key_place > 0 and not info.is_script
+        command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
+        if info.name in ("MULTI", "EXEC"):
+            self.known_marks[words[0]] = command
+        elif (
+            len(self.known) < _MOST_KNOWN
+            and command.counts.count >= PLACED_CALLS  # other lines may send it too
+            and info.is_known_by_first_word
+            and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
+        ):
+            self.known[words[0]] = command
+        return command
+
+
+class RedisSession(Session):
+    """Sends the commands of one operation."""
+
+    def __init__(self, sessions: RedisSessions, lane: Lane, *, is_its_own: bool) -> None:
+        self._sessions, self._lane, self._has_own_lane = sessions, lane, is_its_own
+        self._writes = 0
+        """The commands that may have written something."""
+
+    async def command(self, words: Words) -> Any:
+        """Send a command or a pipeline, and return the reply. One command that succeeds on an open connection is the
+        usual call, so this does all of it."""
+        sessions = self._sessions
+        command = sessions.known.get(words[0]) if words and type(words[0]) in (str, bytes) else None
+        if command is None:
+            return await self._rare_call(words)
+        data = packed_command(words)
+        server = sessions.router.owner((sessions.is_cluster and command.info.key_of(words)) or b"")
+        channel = self._lane[server].take_idle()
+        if channel is None:
+            return await self._rare_call(words)
+        began_ns = monotonic_ns()
+        exchange = channel.ask(data, 1)
+        self._writes += command.writes
+        try:
+            [reply] = await exchange
+        except StatementError:
+            pass  # _collect gets it again
+        else:
+            if not exchange.has_errors:
+                command.count_success(reply, monotonic_ns() - began_ns)
+                command.counts.bytes_read += exchange.bytes_read
+                command.counts.bytes_written += len(data) if command.writes else 0
+                return reply
+        [reply] = await self._collect([_Part(server, [command], data)], [exchange], began_ns)
+        return reply
+
+    async def _rare_call(self, words: Words) -> Any:
+        """A pipeline, or a command that must be looked up, needs a connection, or goes to all masters."""
+        sessions = self._sessions
+        if not sessions.table.was_read:
+            await sessions.table.read(sessions.router.masters())
+        if len(words) == 1 and isinstance(words[0], list):
+            return await self._perform(self._parts_of(words[0]))
+        check_words(words)
+        command = sessions.find(words)
+        if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
+            return await self._on_all_masters(command, words)
+        [reply] = await self._perform(self._parts_of([words]))
+        return reply
+
+    @property
+    def has_committed(self) -> bool:
+        return self._writes > 0
+
+    def release(self) -> None:
+        if self._has_own_lane:
+            self._has_own_lane = False
+            self._sessions.free_lanes.append(self._lane)
+
+    def _refuse_keys(self) -> NotSupportedError:
+        return NotSupportedError('Redis has no calls on keys and values; write db.command("GET", key) and the like')
+
+    # -- where commands go
+
+    def _parts_of(self, pipeline: Sequence[Any]) -> list[_Part]:
+        sessions = self._sessions
+        commands, packed = [], []
+        for words in pipeline:
+            check_words(words)
+            packed.append(packed_command(words))
+            mark = sessions.known_marks.get(words[0]) if len(words) == 1 else None
+            commands.append(mark or sessions.known.get(words[0]) or sessions.find(words))
+        names = [command.info.name for command in commands]
+        if "MULTI" in names or "EXEC" in names:
+            check_multi(names)
+        if not sessions.is_cluster:
+            return [_Part(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
+        if not _FOR_ALL_MASTERS.isdisjoint(names):
+            name = min(_FOR_ALL_MASTERS.intersection(names))
+            raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
+        keys = [command.info.key_of(words) for command, words in zip(commands, pipeline, strict=True)]
+        parts = []
+        for unit in _units(names):
+            key = _common_key(keys[unit])
+            parts.append(_Part(sessions.router.owner(key), commands[unit], b"".join(packed[unit]), key))
+        return parts
+
+    async def _on_all_masters(self, command: _Command, words: Words) -> Any:
+        """Send a command to each master of a cluster. The answer is what a single server would give."""
+        masters, name = self._sessions.router.masters(), command.info.name
+        if name == "SCAN":
+            return await self._scan(command, words, masters)
+        replies = await self._perform([_Part(master, [command], packed_command(words)) for master in masters])
+        if name == "DBSIZE":
+            return sum(replies)
+        return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
+
+    async def _scan(self, command: _Command, words: Words, masters: Sequence[Server]) -> Any:
+        """Let ``SCAN`` visit all masters of a cluster in turn. The user's cursor holds the number of a master, and that
+        master's own cursor."""
+        if len(words) < 2 or not command_word(words[1]).isdigit():
+            raise UsageError("SCAN needs a cursor: 0, or the one of its last answer")
+        cursor, number = divmod(int(command_word(words[1])), len(masters))
+        data = packed_command([words[0], cursor, *words[2:]])
+        [(next_cursor, keys)] = await self._perform([_Part(masters[number], [command], data)])
+        if int(next_cursor) == 0:
+            number = (number + 1) % len(masters)
+        return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
+
+    # -- sending
+
+    async def _perform(self, parts: Sequence[_Part]) -> list[Any]:
+        """Return the replies of all commands, or raise the first failure."""
+        began_ns = monotonic_ns()
+        channels = []
+        for part in parts:  # nothing is sent before all servers are reached
+            channels.append(self._lane[part.server].take_idle() or await self._connect(part))  # noqa: PERF401  awaits
+        exchanges = []
+        for part, channel in zip(parts, channels, strict=True):
+            exchanges.append(channel.ask(part.data, len(part.commands)))
+            for command in part.commands:
+                self._writes += command.writes
+        return await self._collect(parts, exchanges, began_ns)
+
+    async def _collect(self, parts: Sequence[_Part], exchanges: Sequence[Exchange], began_ns: int) -> list[Any]:
+        """Wait for the parts that were sent, follow their redirects, and count their commands."""
+        replies: list[Any] = []
+        failures: list[StatementError] = []
+        for part, exchange in zip(parts, exchanges, strict=True):
+            try:
+                answer = await exchange
+            except StatementError as lost:
+                answer = self._note_loss(part, lost)
+                failures += self._failures_in(part, answer)
+            else:
+                if exchange.has_errors:
+                    answer = await self._follow_redirects(part, answer)
+                    if _is_postponed(answer) and _is_last_of_its_slot(part, parts):
+                        answer = await self._repeat_postponed(part, answer, began_ns)
+                    failures += self._failures_in(part, answer)
+                part.commands[0].counts.bytes_read += exchange.bytes_read
+            replies += answer
+        _count(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
+        if failures:
+            first, *others = failures
+            first.others = [other for other in others if other.result.error != "execabort"]
+            raise first
+        return replies
+
+    async def _connect(self, part: _Part) -> RedisChannel:
+        try:
+            return await take_connection(self._lane[part.server], self._sessions.connect_seconds)
+        except ClusterError as error:
+            raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
+
+    def _note_loss(self, part: _Part, error: StatementError) -> list[Any]:
+        """Return the error in the place of each reply."""
+        self._lane[part.server].take_idle()  # counts the lost connection, also if no further call needs one
+        self._sessions.router.suspect_failover()
+        return [error] * len(part.commands)
+
+    async def _follow_redirects(self, part: _Part, replies: list[Any]) -> list[Any]:
+        """Send a part on to the node that its replies name. A node that redirects a command has not executed it, nor
+        any other of its ``MULTI``."""
+        sessions = self._sessions
+        for _ in range(sessions.redirects if sessions.is_cluster else 0):
+            redirect = sessions.router.redirect(part.server, _first_error(replies)) if _was_skipped(replies) else None
+            if redirect is None:
+                break
+            part.server = redirect.server
+            replies = await self._send_again(part, needs_asking=redirect.needs_asking)
+        return replies
+
+    async def _repeat_postponed(self, part: _Part, replies: list[Any], began_ns: int) -> list[Any]:
+        """Send a part again until all of its keys are on one node, or the time of a call is over. A node that is still
+        importing the slot redirects the part to the slot's owner, so it does not matter which node has postponed it."""
+        end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _FIRST_PAUSE_S
+        while _is_postponed(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
+            await asyncio.sleep(pause_s)
+            pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
+            replies = await self._follow_redirects(part, await self._send_again(part, needs_asking=False))
+        return replies
+
+    async def _send_again(self, part: _Part, *, needs_asking: bool) -> list[Any]:
+        first = [_ASKING] if needs_asking else []
+        try:
+            channel = await self._connect(part)
+            answer = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
+        except StatementError as lost:
+            return self._note_loss(part, lost)
+        return list(answer[len(first) :])
+
+    def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
+        """Count the commands that have failed. Return their failures, each cause before its consequences."""
+        sessions, failures = self._sessions, []
+        results = _with_results_of_exec([command.info.name for command in part.commands], replies)
+        for command, result in zip(part.commands, results, strict=True):
+            if (error := _first_error(result)) is None:
+                continue
+            failure = failure_of(command.info, error, is_from_redis=sessions.table.is_of_server)
+            failures.append(failure)
+            command.counts.failed += 1
+            if failure.result.outcome is Outcome.FAILED and error is result:  # else it has done the rest of its work
+                self._writes -= command.writes
+            if (refused := refusal(error)) is not None and sessions.router.renewals.is_sign(refused):
+                sessions.router.renewals.note_sign(part.server.connector.place, refused.detail)
+        return sorted(failures, key=lambda failure: failure.result.error == "execabort")
+
+
+def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
+    """Count the commands of a call. They share its time."""
+    each_reply, share_ns = iter(replies), ns // max(1, len(replies))
+    for part in parts:
+        writer = None
+        for command in part.commands:
+            reply = next(each_reply)
+            if has_failed or (len(part.commands) > 1 and reply == b"QUEUED"):
+                command.counts.note(share_ns, False)  # failures are counted apart
+            else:
+                command.count_success(reply, share_ns)
+            if command.writes:
+                writer = command
+        if writer is not None and not has_failed:
+            writer.counts.bytes_written += len(part.data)
+
+
+def _was_skipped(replies: Sequence[Any]) -> bool:
+    """Whether the node has answered one command, or a whole ``MULTI``, with an error."""
+    return isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
+
+
+def _is_postponed(replies: Sequence[Any]) -> bool:
+    return _was_skipped(replies) and str(_first_error(replies)) == _POSTPONED
+
+
+def _is_last_of_its_slot(part: _Part, parts: Sequence[_Part]) -> bool:
+    """A later part may have used the same keys meanwhile. To repeat this part would then change their order."""
+    return part is next(other for other in reversed(parts) if slot_of(other.key) == slot_of(part.key))
+
+
+def _units(names: Sequence[str]) -> Iterator[slice]:
+    """The parts of a pipeline that cannot be divided: one command, or all from ``MULTI`` to ``EXEC``."""
+    first = 0
+    while first < len(names):
+        last = names.index("EXEC", first) if names[first] == "MULTI" else first
+        yield slice(first, last + 1)
+        first = last + 1
+
+
+def _common_key(keys: Sequence[bytes | None]) -> bytes:
+    """One of the keys of a unit, which must be in the same slot."""
+    present = [key for key in keys if key is not None]
+    if len(present) > 1 and len(set(map(slot_of, present))) > 1:
+        raise UsageError("in a cluster, the keys from MULTI to EXEC need the same tag in braces, as in {user7}:name")
+    return present[0] if present else b""
+
+
+def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
+    """The replies, with what has become of each queued command in the place of its ``QUEUED``."""
+    results = list(replies)
+    for unit in _units(names):
+        queued = [place for place in range(unit.start + 1, unit.stop - 1) if replies[place] == b"QUEUED"]
+        of_exec = replies[unit.stop - 1]
+        if queued and isinstance(of_exec, list) and len(of_exec) == len(queued):
+            results[unit.stop - 1] = None
+            for place, result in zip(queued, of_exec, strict=True):
+                results[place] = result
+        elif isinstance(of_exec, Exception):
+            for place in queued:
+                results[place] = of_exec
+    return results
+
+
+def _first_error(reply: object) -> Exception | None:
+    if isinstance(reply, list):
+        return next(filter(None, map(_first_error, reply)), None)
+    return reply if isinstance(reply, Exception) else None

@@ -1,0 +1,39 @@
+"""Reads the counters of Redis around a phase, and says what missing records have cost."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.common.watcher import ServerWatcher
+from ycsbpy.databases.redis.counters import read_redis
+from ycsbpy.measure.problems import Kind, make_problem, worst_first
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.redis.router import Router
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["RedisWatcher"]
+
+_CAREFUL = make_problem(
+    Kind.SLOWER_UPDATES,
+    "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",
+)
+
+
+class RedisWatcher(ServerWatcher):
+    def __init__(self, router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool) -> None:
+        read = partial(read_redis, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario)
+        super().__init__(read, lambda: router.demand(router.masters()[0], "PING"))
+        self._has_hashes = has_hashes and not is_scenario
+
+    async def end(self, summary: Summary) -> Summary:
+        if self._has_hashes and _has_missed_updates(summary):
+            summary = replace(summary, problems=worst_first([*summary.problems, _CAREFUL]))
+        return await super().end(summary)
+
+
+def _has_missed_updates(summary: Summary) -> bool:
+    counts = {name: series.count for name, series in summary.series.items()}
+    return any(counts.get(kind) and counts.get(f"{kind}-NOT_FOUND") for kind in ("UPDATE", "BATCH_UPDATE"))

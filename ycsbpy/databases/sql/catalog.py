@@ -1,0 +1,327 @@
+"""The tables of an SQL database. The notes about them are rows of the table ``ycsbpy_notes`` in their schema."""
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
+from ycsbpy.databases.sql.layout import Design, KeyIndex, Layout, TableName
+from ycsbpy.databases.sql.optional import OptionalQuestions
+from ycsbpy.databases.sql.settings import KEY, KEY_LENGTH, NAME_BYTES, NOTES, schema_and_table
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.errors import UsageError
+from ycsbpy.ops import Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
+    from ycsbpy.databases.sql.record_statements import Statements
+    from ycsbpy.drivers.catalog import Selection
+
+__all__ = ["SqlCatalog"]
+
+T = TypeVar("T")
+
+_WHOLE_TABLE_S = 3600.0
+"""The time limit of statements that work on all rows."""
+_CREATED_MEANWHILE = ("unique_violation", "duplicate_table", "duplicate_object")
+"""PostgreSQL's IF NOT EXISTS fails like this if two commands create a table at the same moment."""
+_UNKNOWN_DESIGN = Design(belongings=("any partitions, indexes or options (they could not be read)",))
+
+
+class SqlCatalog(Catalog):
+    _ycsbpy_drops_whole = True
+
+    def __init__(
+        self,
+        dialect: Dialect,
+        calls: Calls,
+        spare: Pool[SqlConnection],
+        clients: Pool[SqlConnection],
+        statements: Statements,
+        length: int,
+    ) -> None:
+        """New tables are for values of up to ``length`` bytes. Statements on a whole table take a connection of the
+        ``clients``, so that notes are written meanwhile."""
+        self._dialect = dialect
+        self._calls = calls
+        self._spare = spare
+        self._clients = clients
+        self._statements = statements
+        self._length = length
+        self._names: dict[str, TableName] = {}
+        self._why_replaced: dict[str, str] = {}
+        """For the tables of ``plan_reload``; empty for one that stays."""
+        self.optional = OptionalQuestions(dialect, calls, spare)
+
+    async def notes(self, table: str) -> dict[str, str]:
+        notes, about = await self.place_of_notes(table)
+        sql = f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)} AND note <> ''"
+
+        async def read(connection: SqlConnection) -> dict[str, str]:
+            return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
+
+        found = await self.ask(read, NO_TABLE, NOT_ALLOWED)
+        return {} if isinstance(found, Result) else found
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        dialect = self._dialect
+        notes, about = await self.place_of_notes(table)
+        sql = f"INSERT INTO {notes} (about, name, note) VALUES ({dialect.marks(3)}) "
+        sql += dialect.on_conflict(["about", "name"], ["note"])
+
+        def write(connection: SqlConnection) -> Awaitable[int]:
+            return connection.change(sql, [about, name, text])
+
+        if isinstance(await self.ask(write, NO_TABLE), Result):
+            columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.note_type}"
+            await self.create_once(f"{notes} ({columns}, PRIMARY KEY (about, name))")
+            await self.ask(write)
+
+    async def create_once(self, definition: str) -> None:
+        """Create a table unless it exists. The definition begins with the table's name."""
+        create = f"CREATE TABLE IF NOT EXISTS {definition}"
+        await self.ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
+
+    async def delete_note(self, table: str, name: str) -> None:
+        """A user who may not delete leaves an empty note, which counts as none."""
+        notes, about = await self.place_of_notes(table)
+        where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
+        delete, empty = f"DELETE FROM {notes} {where}", f"UPDATE {notes} SET note = '' {where}"
+        deleted = await self.ask(lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED)
+        if isinstance(deleted, Result) and deleted.error == NOT_ALLOWED:
+            await self.ask(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
+
+    async def is_empty(self, table: str) -> bool:
+        sql = f"SELECT 1 FROM {self._dialect.qualified(await self._name(table))} LIMIT 1"
+        rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE)
+        return isinstance(rows, Result) or not rows
+
+    async def create(self, table: str) -> None:
+        """Raises ``UsageError`` if the table exists and cannot hold the records."""
+        layout = await self.look_at(table)
+        if not layout.exists:
+            fields = self._statements.fields
+            create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._length)
+            await self.ask(create, *_CREATED_MEANWHILE)
+            await self.look_at(table)
+        self.check_columns(table, writes=True)
+        await self.choose_insert(table)
+
+    async def analyze(self, table: str) -> None:
+        await self._command_on_table(self._dialect.analyze, table)
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        layout = await self.look_at(table)
+        if not layout.exists:
+            return []
+        if not layout.holds_keys:
+            _check_has_records(layout, selection)
+        if table in self._why_replaced:
+            return await self._drop_for_load(table, selection, self._why_replaced[table])
+        await self._command_on_table("DROP TABLE IF EXISTS", table)
+        selection.dropped_whole()
+        return []
+
+    async def _drop_for_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
+        """Empty the table or drop it, and say what stays of its layout and what is lost."""
+        layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_with_rows
+        parts = printable(", ".join((*layout.traits, *layout.design.belongings)), 400)
+        remarks = []
+        if why_replaced:
+            await self._command_on_table("DROP TABLE IF EXISTS", table)
+            selection.dropped_whole()
+            if parts:
+                remarks += [f"warning: lost with the table: {parts}", f"it could not stay, because {why_replaced}"]
+        elif lost_with_rows and await self.is_empty(table):
+            selection.emptied_whole()
+            return []
+        else:
+            await self._command_on_table("TRUNCATE TABLE", table)
+            selection.emptied_whole()
+            if parts:
+                remarks.append(f"it keeps {parts}")
+        if lost_with_rows:
+            remarks.append(f"if it had {lost_with_rows}, they are lost")
+        return remarks
+
+    # -- for the driver and its checks
+
+    def plan_reload(self, table: str, longest_key: int) -> bool:
+        """Decide whether ``dropdata`` only empties the table, as it was last seen.
+
+        The table stays if a new one would have the same columns, because the user may not see all that its owner has
+        set. With other columns, it stays if it has anything to lose and can hold the records."""
+        layout = self._statements.layout(table)
+        misfit = self._misfit(layout, writes=True) or self.misfit_for_inserts(layout, longest_key)
+        why_replaced = f"it {misfit}" if misfit else layout.design.why_not_emptied
+        if not (why_replaced or layout.traits or layout.design.belongings or self._has_own_columns(layout)):
+            why_replaced = "it has other columns"
+        self._why_replaced[table] = why_replaced
+        return not why_replaced
+
+    def _has_own_columns(self, layout: Layout) -> bool:
+        lengths = {KEY: KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._length)
+        wanted = {self._dialect.column_name(name): length for name, length in lengths.items()}
+        return wanted == {name: column.length for name, column in layout.columns.items()}
+
+    async def look_at(self, table: str) -> Layout:
+        """Ask the server how the table is now, and adapt the statements to it."""
+        layout = await self._layout(await self._name(table))
+        self._statements.use(table, layout)
+        return layout
+
+    def last_layout(self, table: str) -> Layout:
+        """How the table was at the last ``look_at``."""
+        return self._statements.layout(table)
+
+    def check_columns(self, table: str, *, writes: bool) -> None:
+        """Raise ``UsageError`` if the table, as it was last seen, cannot hold the records."""
+        layout = self._statements.layout(table)
+        if problem := self._misfit(layout, writes=writes):
+            advice = "take another with --table"
+            if KEY.lower() in layout.columns:
+                advice += ", or load it anew with -p dropdata=true"
+            raise UsageError(f"the table {printable(table)} {problem}; {advice}")
+
+    def misfit_for_inserts(self, layout: Layout, longest_key: int) -> str:
+        """Why no record can be inserted into a table that has all columns; empty if one can."""
+        written = {self._dialect.column_name(name) for name in (KEY, *self._statements.fields)}
+        for name, column in layout.columns.items():
+            if column.is_required and name not in written:
+                return f"needs a value for {printable(name)}, which records lack"
+        key = layout.columns.get(KEY.lower())
+        if key is not None and key.length is not None and key.length < longest_key:
+            return f"holds {key.length:,} bytes in {KEY}, but keys have up to {longest_key:,}"
+        return ""
+
+    async def choose_insert(self, table: str) -> None:
+        """An insert that replaces a record needs the right to update. Without that, inserts are plain."""
+        statements = self._statements
+        refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), 1 + len(statements.fields))
+        if refusal is not None and refusal.error == NOT_ALLOWED:
+            statements.use(table, replace(statements.layout(table), replaces=False))
+
+    async def may_create(self, table: str) -> bool:
+        """Raises ``NotSupportedError`` if the user may create only narrower tables."""
+        width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length)
+        await self.optional.ask("the width of a row", width)
+        asking = partial(self._dialect.may_create, table=await self._name(table))
+        return await self.optional.ask("the right to create a table", asking) is not False
+
+    async def refusal_of(self, sql: str, parameters: int) -> Result | None:
+        """What the server has against a statement with that many parameters, which is not run."""
+        explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
+        return await self.optional.ask("the user's rights", explain)
+
+    def _misfit(self, layout: Layout, *, writes: bool) -> str:
+        if not layout.columns:
+            return ""
+        if KEY.lower() not in layout.columns:
+            return f"has no column {KEY}, so it is not one of a benchmark"
+        if writes and layout.design.engine == "BLACKHOLE":
+            return "has the engine BLACKHOLE, which stores nothing"
+        return self._misfit_of_columns(layout, writes=writes)
+
+    def _misfit_of_columns(self, layout: Layout, *, writes: bool) -> str:
+        for name in (KEY, *self._statements.fields):
+            column = layout.columns.get(self._dialect.column_name(name))
+            if column is None:
+                return f"has no column {printable(name)}"
+            if not column.holds_text or (name == KEY and column.type.startswith("binary")):
+                return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR"
+            if writes and name != KEY and column.length is not None and column.length < self._length:
+                return f"holds {column.length:,} bytes in {printable(name)}, but values have up to {self._length:,}"
+        return ""
+
+    async def _name(self, table: str) -> TableName:
+        """The table that a name means. A name keeps its meaning while the driver is open, also if its table is
+        dropped."""
+        if table not in self._names:
+            name = await self._resolve_name(table)
+            if name != self._statements.layout(table).name:
+                self._statements.use(table, Layout(name))
+            self._names[table] = name
+        return self._names[table]
+
+    async def _resolve_name(self, table: str) -> TableName:
+        """``a.b`` is the table b in the schema a, unless a table has that very name or there is no such schema."""
+        if (parts := schema_and_table(table)) is None:
+            return TableName(table)
+        whole, in_schema = TableName(table), TableName(parts.table, schema=parts.schema)
+        if len(table.encode()) > NAME_BYTES:
+            return in_schema
+        if (await self._layout(whole)).columns:
+            return whole
+        sql, schema = self._dialect.find_schema, self._dialect.folded(in_schema.schema)
+        return in_schema if await self.ask(lambda connection: connection.rows(sql, [schema])) else whole
+
+    async def _layout(self, name: TableName) -> Layout:
+        dialect, ask = self._dialect, self.optional.ask
+        columns = await ask("the table's columns", partial(dialect.columns, table=name))
+        if isinstance(columns, Result):
+            return Layout(name, exists=columns.error == NOT_ALLOWED or await self._exists(name, columns))
+        key = await ask("the table's key", partial(dialect.key_index, table=name))
+        if isinstance(key, Result):
+            key = KeyIndex()
+        design = await ask("the table's layout", partial(dialect.design, table=name))
+        if isinstance(design, Result):
+            design = _UNKNOWN_DESIGN
+        return Layout(name, exists=True, columns=columns, key=key, replaces=key.is_unique, design=design)
+
+    async def _exists(self, name: TableName, failure: Result) -> bool:
+        """Whether a table exists, after the question about its columns has ended with this ``failure``."""
+        if failure.error == NO_TABLE:
+            return False
+        sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"
+        rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
+        return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
+
+    async def place_of_notes(self, table: str) -> tuple[str, str]:
+        """The table with the notes, and the name that this table has in it."""
+        name = await self._name(table)
+        return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)
+
+    async def _command_on_table(self, words: str, table: str) -> None:
+        await self.command_on_whole(f"{words} {self._dialect.qualified(await self._name(table))}")
+
+    async def command_on_whole(self, sql: str) -> None:
+        """Run a statement that may work on all rows of a table."""
+        await self.work_on_whole(lambda connection: connection.command(sql))
+
+    async def work_on_whole(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
+        """The same for several statements on one connection."""
+        return await self._calls.ask(self._clients, work, seconds=_WHOLE_TABLE_S)
+
+    async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
+        """Do some work on the catalog's own connection. Errors with the ``expected`` names are returned."""
+
+        async def attempt(connection: SqlConnection) -> T | Result:
+            try:
+                return await work(connection)
+            except Exception as error:
+                refusal = self._dialect.refusal(error)
+                if refusal is None or refusal.error not in expected:
+                    raise
+                return refusal
+
+        with reading_the_leader():
+            return await self._calls.ask(self._spare, attempt)
+
+
+def _check_has_records(layout: Layout, selection: Selection) -> None:
+    """Refuse to drop a table whose columns are not those of a benchmark's records."""
+    columns = layout.columns
+    if not columns:
+        selection.refuse("the user may not see its columns")
+    if KEY.lower() not in columns or len(columns) == 1:
+        selection.refuse(f"it lacks the column {KEY} or fields")
+    selection.check_fields(name for name in columns if name != KEY.lower())

@@ -1,0 +1,169 @@
+"""Refuses a job that this server, this table or this user cannot do, before anything is written."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.dialect import NOT_ALLOWED
+from ycsbpy.databases.sql.settings import KEY, schema_and_table, value_length
+from ycsbpy.errors import NotSupportedError, RunError, UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.dialect import Dialect
+    from ycsbpy.databases.sql.layout import Layout
+    from ycsbpy.databases.sql.record_statements import Statements
+    from ycsbpy.drivers.capabilities import Intent
+
+__all__ = ["Checks"]
+
+_READING = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
+_UPDATING = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
+_UNDECLARED = _READING | _UPDATING | {"INSERT", "DELETE"}
+"""The operations of a workload that does not say which it has. It is not refused for what it may never do."""
+_ANY_WIDTH = ("cockroach", "cdb")
+"""The databases that lack the limits of their family."""
+_ONLY_READS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
+
+
+@dataclass(frozen=True, slots=True)
+class Checks:
+    """The checks of one job: ``check_records`` needs no server, and ``perform`` asks it."""
+
+    dialect: Dialect
+    catalog: SqlCatalog
+    statements: Statements
+    intent: Intent
+    is_open: bool
+    """Whether the driver has asked the server for its limits."""
+
+    def check_records(self) -> None:
+        """Refuse records that are too large. Unless the driver ``is_open``, the limits are those that no setting of
+        the server raises; these include the width of a table."""
+        if self.intent.is_scenario:
+            return
+        operations, config = self._operations(), self.intent.config
+        if "INSERT" in operations or (operations & _UPDATING and config.boolean("writeallfields")):
+            self._check_size()
+        if self.intent.loads and not self.is_open and self.intent.database not in _ANY_WIDTH:
+            self._check_width()
+            if self.intent.is_dry_run:
+                self._warn_of_width()
+
+    def _operations(self) -> set[str]:
+        operations = set() if self.intent.operations >= _UNDECLARED else set(self.intent.operations)
+        return operations | {"INSERT"} if self.intent.loads else operations
+
+    async def perform(self) -> None:
+        if self.intent.is_scenario:
+            return
+        await self._check()
+        for topic, reason in self.catalog.optional.unanswered.items():
+            self.intent.warn(f"going on without a check of {topic}: {reason}")
+
+    async def _check(self) -> None:
+        operations = self._operations()
+        if self.dialect.only_reads and operations - {"READ", "SCAN"}:
+            raise UsageError(f"{self.dialect.place} only reads, and this workload writes; connect to the primary")
+        layout = await self.catalog.look_at(self.intent.table)
+        is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.longest_key)
+        is_new = is_replaced or not layout.exists
+        if unmet := self.dialect.unmet_wish(None if is_new else layout.design):
+            self.intent.warn(unmet)
+        if is_new:
+            await self._check_new_table(layout, operations)
+            return
+        if operations or self.intent.writes:
+            self.catalog.check_columns(self.intent.table, writes=self.intent.writes)
+        await self._check_rights(operations)
+        if "INSERT" in operations:
+            await self._check_inserts(layout)
+
+    def _check_size(self) -> None:
+        if reason := self.dialect.too_large(self.statements.insert_bytes(self.intent.largest_record)):
+            raise NotSupportedError(f"records have up to {self.intent.largest_record:,} bytes, and {reason}")
+
+    def _check_width(self) -> None:
+        count, length = len(self.statements.fields), value_length(self.intent.config)
+        if reason := self.dialect.too_wide(count, length):
+            raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
+
+    def _warn_of_width(self) -> None:
+        count, length = len(self.statements.fields), value_length(self.intent.config)
+        if reason := self.dialect.usually_too_wide(count, length):
+            self.intent.warn(
+                f"a server with the usual settings refuses {count:,} fields of {length:,} bytes: {reason}; "
+                "lower fieldcount"
+            )
+
+    async def _check_new_table(self, layout: Layout, operations: set[str]) -> None:
+        table, parts = printable(self.intent.table), schema_and_table(self.intent.table)
+        no_schema = ""
+        if parts and not layout.name.schema and not layout.exists:
+            no_schema = f"there is no schema {printable(parts.schema)} that the user can see"
+        has_no_records = "INSERT" in operations and not self.intent.config.integer("recordcount")
+        if operations - {"INSERT"} and not (self.intent.loads or self.intent.verifies or has_no_records):
+            advice = no_schema or "load it first, or name another with --table"
+            raise RunError(f"no such table: {table}; {advice}")
+        if not self.intent.writes:
+            return
+        self._check_width()
+        if not await self.catalog.may_create(self.intent.table):
+            user = printable(self.dialect.login.user)
+            raise UsageError(
+                f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
+            )
+        if cost := self.dialect.cost_of_width(len(self.statements.fields), value_length(self.intent.config)):
+            self.intent.warn(cost)
+        if no_schema:
+            self.intent.warn(f"{no_schema}, so the new table has the name {table}, with the dot")
+
+    async def _check_rights(self, operations: set[str]) -> None:
+        table, lacking = printable(self.intent.table), []
+        for right, sql, parameters in self._needed_rights(operations):
+            refusal = await self.catalog.refusal_of(sql, parameters)
+            if refusal is not None and refusal.error == NOT_ALLOWED:
+                lacking.append(right)
+            elif refusal is not None and refusal.error in _ONLY_READS:
+                raise UsageError(f"{self.dialect.place} only reads, and this workload writes: {refusal.detail}")
+        if lacking:
+            user, rights = printable(self.dialect.login.user), ", ".join(lacking)
+            raise UsageError(
+                f"this workload needs rights that the user {user} lacks; grant {rights} on the table {table}"
+            )
+
+    def _needed_rights(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
+        """A statement for each right that is needed, with the number of its parameters."""
+        statements, table, field = self.statements, self.intent.table, self.statements.fields[:1]
+        if operations - {"INSERT"}:
+            query, _ = statements.read(table, None)
+            yield "SELECT", query, 1
+        if "INSERT" in operations:
+            yield "INSERT", statements.plain_insert(table, field, 1), 2
+        if operations & _UPDATING:
+            yield "UPDATE", statements.update(table, field), 2
+        if "DELETE" in operations:
+            yield "DELETE", statements.delete(table, 1), 1
+
+    async def _check_inserts(self, layout: Layout) -> None:
+        table, catalog = f"the table {printable(self.intent.table)}", self.catalog
+        if misfit := catalog.misfit_for_inserts(layout, self.intent.longest_key):
+            raise UsageError(f"{table} {misfit}; change that column, or take another table with --table")
+        if not layout.key.is_unique:
+            problem = f"{table} has no primary key {KEY}, so a record that is inserted again is there twice"
+            if (
+                self.intent.loads
+                and not self.intent.drops
+                and not self.intent.config.value("shard")
+                and not await catalog.is_empty(self.intent.table)
+            ):
+                raise UsageError(f"{problem}; add the key, or load it anew with -p dropdata=true")
+            self.intent.warn(problem)
+            return
+        await catalog.choose_insert(self.intent.table)
+        if not self.statements.layout(self.intent.table).replaces:
+            self.intent.warn(f"the user may not update {table}, so an insert fails if its record exists")

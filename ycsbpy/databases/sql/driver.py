@@ -1,0 +1,404 @@
+"""The calls of all SQL drivers. As in go-ycsb, each client has a connection with prepared statements, and each
+statement commits by itself. A table that does not exist has no records."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib.metadata
+import pkgutil
+from abc import abstractmethod
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar, cast
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.connections import Pool
+from ycsbpy.databases.common.watcher import Reading, ServerWatcher
+from ycsbpy.databases.sql.catalog import SqlCatalog
+from ycsbpy.databases.sql.checks import Checks
+from ycsbpy.databases.sql.dialect import NO_TABLE, NotCommittedError
+from ycsbpy.databases.sql.layout import Layout, TableName
+from ycsbpy.databases.sql.record_statements import Statements
+from ycsbpy.databases.sql.settings import KEY_LENGTH, check_names, value_length
+from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.capabilities import Capabilities, native_path_of
+from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.server_facts import Setup
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
+
+    from ycsbpy._native.channels import SqlChannel
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.native_path import ServerPath
+    from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
+    from ycsbpy.databases.sql.record_statements import Names
+    from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
+    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.ops import Operation, Row
+
+__all__ = ["SqlDriver"]
+
+_OK = Outcome.OK
+_DONE, _MISSING = Result(_OK), Result(Outcome.NOT_FOUND)
+_NOT_TEXT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
+_NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
+_NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
+_NOT_STORED = Result(
+    Outcome.UNKNOWN,
+    error="not_stored",
+    detail="the server has inserted fewer rows than were sent; look at the table's triggers and rules",
+)
+_NO_ANSWER = ("timeout", "no_connection")
+_GOODBYE_S = 1.0
+
+
+class SqlDriver(Driver):
+    _ycsbpy_capabilities = Capabilities(
+        batches=True,
+        has_server=True,
+        data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
+        address=lambda driver: driver.dialect.address,
+        check_job=lambda driver, intent: driver.checks(intent).check_records(),
+        check_server=lambda driver, intent: driver.checks(intent).perform(),
+        check_command=lambda driver, arguments: driver.check_sql(*arguments),
+        scenario_calls=frozenset({"keys", "sql"}),
+        own_tables=lambda driver: driver.own_tables(driver.catalog()),
+        finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
+        watcher=lambda driver: ServerWatcher(driver.reading_with_layout, driver.ping),
+    )
+
+    own_tables_class: ClassVar[str]
+    """The place of a subclass of ``SqlTables``, which only scenarios need."""
+
+    def __init__(self, dialect: Dialect, config: Config) -> None:
+        check_names(config)
+        self.dialect = dialect
+        self.statements = Statements(dialect, field_names(config))
+        self._calls = Calls(dialect.login.seconds, self._refusal)
+        self._pool = Pool(dialect)
+        self._spare = Pool(dialect, 1)
+        """For the catalog, whose notes must neither wait for the clients nor delay them."""
+        self._length = value_length(config)
+        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
+        self._table = config.text("table")
+        self._own_tables: Sequence[str] = ()
+        self._channels: Pool[SqlChannel] | None = None
+        self._server = ""
+        self._has_clients = False
+        self._all_clients = 1
+
+    async def open(self) -> None:
+        self._server = await self._identify()
+        await self._catalog.look_at(self._table)
+
+    async def _identify(self) -> str:
+        with reading_the_leader():
+            return await self._calls.ask(self._spare, self.dialect.identify)
+
+    async def expect_clients(self, count: int) -> None:
+        """The connections of the first clients are made in one go, so that a balancer spreads them evenly."""
+        if not self._has_clients:
+            await self.release_connections()
+        await self._pool.fill(self.dialect.connections_for(count))
+        self._has_clients = True
+
+    async def release_connections(self) -> None:
+        """End the clients' connections that are idle."""
+        await _end_idle(self._pool)
+
+    async def close(self) -> None:
+        pools = (self._pool, self._spare)
+        try:
+            await asyncio.gather(*map(_end_idle, pools))
+        finally:
+            self._calls.close()
+            if self._channels is not None:
+                self._channels.close()
+            for pool in pools:
+                pool.close()
+            await self.dialect.cancellations.finish()
+
+    @property
+    def rows_per_insert(self) -> int:
+        """The most records that fit into one statement."""
+        count = len(self.statements.fields)
+        by_size = self.dialect.statement_bytes // self.statements.insert_bytes(count * self._length)
+        return max(1, min(by_size, self.dialect.most_parameters // (1 + count)))
+
+    def describe(self) -> Mapping[str, str]:
+        dialect = self.dialect
+        facts = {
+            "server": self._server,
+            "address": dialect.address,
+            "client": f"{dialect.library} {importlib.metadata.version(dialect.library)}",
+            "tls": "off" if dialect.tls is None else "on",
+            "statements": "prepared" if dialect.names_statements else "sent with each call",
+        }
+        if dialect.has_pooler and dialect.names_statements:
+            facts["remark"] = "through a pooler, with prepared statements"
+        elif dialect.has_pooler:
+            facts["remark"] = "through a pooler, so statements are not prepared, but sent with each call (pg.prepare)"
+        return facts
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
+        """The sessions of scenarios, on connections of the engine."""
+        from ycsbpy.databases.sql.channels import Channels
+        from ycsbpy.databases.sql.key_calls import KeyCalls
+        from ycsbpy.databases.sql.key_table import KeyTable
+        from ycsbpy.databases.sql.merged_inserts import BlockTransaction
+        from ycsbpy.databases.sql.refusals import ExpectingTransaction
+        from ycsbpy.databases.sql.schema.script_session import ScriptSession
+        from ycsbpy.databases.sql.sessions import SqlSessions
+
+        if self._channels is None:
+            self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self)), self._all_clients))
+        key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
+        return SqlSessions(
+            self.dialect, self._channels, BlockTransaction, ExpectingTransaction, ScriptSession, key_calls
+        )
+
+    def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
+        from ycsbpy.databases.sql.statements.preparation import check_call
+
+        return check_call(self.dialect.syntax, text, values)
+
+    def catalog(self) -> SqlCatalog:
+        return self._catalog
+
+    def own_tables(self, catalog: SqlCatalog) -> SqlTables:
+        tables: SqlTables = pkgutil.resolve_name(self.own_tables_class)(self.dialect, catalog)
+        return tables
+
+    def checks(self, intent: Intent) -> Checks:
+        self._own_tables = intent.own_tables
+        self._all_clients = max(1, intent.config.integer("threadcount"))
+        return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
+
+    @abstractmethod
+    async def reading(self) -> Reading:
+        """The server's settings and counters. Raises ``ClusterError``."""
+
+    async def ping(self) -> None:
+        with reading_the_leader():
+            await self._calls.ask(self._spare, lambda connection: connection.command("SELECT 1"))
+
+    async def reading_with_layout(self) -> Reading:
+        reading = await self.reading()
+        layout = self.statements.layout(self._table)
+        if not self._own_tables and (traits := (*layout.design.usual_traits, *layout.traits)):
+            return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
+        return reading
+
+    async def _written_table(self) -> Layout:
+        """The table that decides what a write costs. One of a scenario's tables stands for all, if they are stored in
+        the same way. Otherwise this is a table that does not exist, and the cost is unknown."""
+        usual = self.statements.layout(self._table)
+        if usual.exists and not self._own_tables:
+            return usual
+        names = self._own_tables or [self._table]
+        if len(names) > 1 and not await self.own_tables(self._catalog).are_stored_alike(names):
+            return Layout(TableName("ycsbpy: several tables"))
+        return await self._catalog.look_at(names[0])
+
+    async def _tell_idle_sessions(self, sql: str) -> None:
+        """Send a statement on each connection of a scenario that is not in use. Errors do not matter."""
+        if self._channels is not None:
+            await self.access(self._table).send_on_idle(sql)
+
+    async def _rows_if_allowed(
+        self, pool: Pool[SqlConnection], query: Callable[[SqlConnection], Awaitable[Sequence[Sequence[Any]]]]
+    ) -> Sequence[Sequence[Any]]:
+        """No rows if the server refuses the query. Raises ``ClusterError`` if it does not answer."""
+        try:
+            with reading_the_leader():
+                return await self._calls.ask(pool, query)
+        except ClusterError as error:
+            if isinstance(error.__cause__, Exception) and self.dialect.refusal(error.__cause__):
+                return ()
+            raise
+
+    def _refusal(self, error: Exception) -> Result | None:
+        if isinstance(error, NotCommittedError):
+            return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
+        refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.refusal(error)
+        return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
+
+    # -- one record; the most frequent calls pass a coroutine on, because each further one costs CPU time
+
+    def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Coroutine[Any, Any, Result]:
+        sql, names = self.statements.read(table, fields if fields is None else tuple(fields))
+        return self._calls.run(self._pool, READS, _read, sql, names, key)
+
+    def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Coroutine[Any, Any, Result]:
+        return self._calls.run(self._pool, WRITES, self._update, table, key, values)
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        sql, names = self.statements.scan(table, fields if fields is None else tuple(fields))
+        result = await self._calls.run(self._pool, READS, _scan, sql, names, start_key, count)
+        return Result(_OK, rows=[], keys=[]) if result == _MISSING else result
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        result = await self._calls.run(self._pool, WRITES, self._insert, table, {key: values})
+        return _NO_TABLE if result == _MISSING else result
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        return (await self._delete_part(table, [key]))[0]
+
+    async def _insert(self, connection: SqlConnection, table: str, records: Mapping[bytes, Row]) -> Result:
+        """The rows are locked in the order of their keys, so two batches cannot wait for each other."""
+        names = self.statements.fields
+        if any(tuple(row) != names for row in records.values()):
+            names = self.statements.in_order([*names, *(name for row in records.values() for name in row)])
+        parameters: list[str | None] = []
+        for key in sorted(records):
+            row = records[key]
+            parameters.append(key.decode())
+            parameters += [row[name].decode() if name in row else None for name in names]
+        inserted = await connection.change(self.statements.insert(table, names, len(records)), parameters)
+        return _DONE if inserted >= len(records) else self.result_of_fewer_rows(table)
+
+    def result_of_fewer_rows(self, table: str) -> Result:
+        """The result of an insert for which the server counts fewer rows than were sent. It does not say which."""
+        return _NOT_STORED if self.statements.layout(table).design.counts_inserts else _DONE
+
+    async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
+        parameters = [*map(bytes.decode, values.values()), key.decode()]
+        matched = await connection.change(self.statements.update(table, tuple(values)), parameters)
+        return _DONE if matched else _MISSING
+
+    # -- several records
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _in_parts(table, rows, self.dialect.most_parameters, self._read_part)
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _in_parts(table, rows, self.rows_per_insert, self._insert_part)
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        """One statement for each row, as in go-ycsb."""
+        return await _in_parts(table, rows, 1, self._update_part)
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        return await _in_parts(table, [row.key for row in rows], self.dialect.most_parameters, self._delete_part)
+
+    async def _read_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        fields = None
+        if all(row.fields is not None for row in rows):
+            fields = self.statements.in_order(name for row in rows for name in row.fields or ())
+        sql, names = self.statements.read_many(table, fields, len(rows))
+        found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
+        if isinstance(found, Result):
+            return [found] * len(rows)
+        return [_answer(found.get(row.key), row.fields) for row in rows]
+
+    async def _insert_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        records = {row.key: row.values or {} for row in rows}
+        result = await self._calls.run(self._pool, WRITES, self._insert, table, records)
+        return [_NO_TABLE if result == _MISSING else result] * len(rows)
+
+    async def _update_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        return [await self.update(table, row.key, row.values or {}) for row in rows]
+
+    async def _delete_part(self, table: str, keys: Sequence[bytes]) -> list[Result]:
+        """The server says only how many records were missing. They are taken to be the first ones, because workloads
+        delete the oldest records first."""
+        deleted = await self._calls.run(self._pool, WRITES, _delete, self.statements.delete(table, len(keys)), keys)
+        if isinstance(deleted, Result):
+            return [deleted] * len(keys)
+        return [_MISSING] * (len(keys) - deleted) + [_DONE] * deleted
+
+    # -- a transaction
+
+    async def change(
+        self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
+    ) -> Result:
+        result = await self._calls.run(self._pool, WRITES, self._transaction, table, keys, change)
+        if isinstance(result, ValueError):
+            raise result
+        return result
+
+    async def _transaction(
+        self,
+        connection: SqlConnection,
+        table: str,
+        keys: Sequence[bytes],
+        change: Callable[[Sequence[Row]], Sequence[Row]],
+    ) -> Result | ValueError:
+        sql, names = self.statements.read(table, None)
+        await connection.begin()
+        try:
+            reads = {key: await _read(connection, f"{sql} FOR UPDATE", names, key) for key in sorted(keys)}
+            if _MISSING in reads.values():
+                await connection.end("ROLLBACK")
+                return _MISSING
+            for key, row in zip(keys, change([reads[key].row or {} for key in keys]), strict=True):
+                await self._update(connection, table, key, row)
+        except Exception as error:
+            if connection.is_open():
+                await connection.end("ROLLBACK")
+            if type(error) is ValueError:  # of ``change``, so it is for the caller
+                return error
+            raise
+        await connection.end("COMMIT")
+        return _DONE
+
+
+async def _end_idle(pool: Pool[SqlConnection]) -> None:
+    idle = list(iter(pool.take_idle, None))
+    try:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_GOODBYE_S):
+                await asyncio.gather(*(connection.leave() for connection in idle), return_exceptions=True)
+    finally:
+        for connection in idle:
+            pool.discard(connection, is_lost=False)
+
+
+async def _read(connection: SqlConnection, sql: str, names: Names, key: bytes) -> Result:
+    rows = await connection.rows(sql, (key.decode(),))
+    return Result(_OK, _record(names, rows[0])) if rows else _MISSING
+
+
+async def _scan(connection: SqlConnection, sql: str, names: Names, start_key: bytes, count: int) -> Result:
+    rows = await connection.rows(sql, (start_key.decode(), count))
+    return Result(_OK, rows=[_record(names, row) for row in rows], keys=[row[-1] for row in rows])
+
+
+async def _read_many(connection: SqlConnection, sql: str, names: Names, keys: Sequence[bytes]) -> dict[bytes, Row]:
+    return {row[-1]: _record(names, row) for row in await connection.rows(sql, [key.decode() for key in keys])}
+
+
+async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) -> int:
+    return await connection.change(sql, [key.decode() for key in keys])
+
+
+def _record(names: Names, row: Sequence[Any]) -> Row:
+    """The record in a row of an answer. A field that was not written is NULL."""
+    if all(row):
+        return dict(zip(names, row))  # noqa: B905  a key may follow, and the keyword costs time
+    return {name: value for name, value in zip(names, row, strict=False) if value is not None}
+
+
+def _answer(row: Row | None, fields: Sequence[str] | None) -> Result:
+    if row is None:
+        return _MISSING
+    return Result(_OK, row if fields is None else {name: value for name, value in row.items() if name in fields})
+
+
+async def _in_parts(
+    table: str, rows: Sequence[Any], size: int, call: Callable[[str, Sequence[Any]], Awaitable[list[Result]]]
+) -> list[Result]:
+    """Send a batch in parts of ``size`` rows. If one exceeds the time limit, the rest does not wait as long again."""
+    results: list[Result] = []
+    for start in range(0, len(rows), size):
+        results += await call(table, rows[start : start + size])
+        if results[-1].error in _NO_ANSWER:
+            break
+    return results + [_NOT_SENT] * (len(rows) - len(results))

@@ -1,0 +1,201 @@
+"""A scenario's calls on keys and values on an SQL server, with the isolation that they have on TiKV.
+
+No isolation level gives that by itself. At ``REPEATABLE READ``, InnoDB overwrites what others have committed since the
+snapshot, and PostgreSQL lets an upsert bring back a row that was deleted since. Neither locks an absent key for one
+transaction alone. So:
+
+- An optimistic transaction reads at ``REPEATABLE READ``. Its commit locks the rows that it writes, and compares their
+  versions with those of the snapshot. It inserts the keys that were absent, which fails if they exist by now.
+- A pessimistic transaction locks and writes at ``READ COMMITTED``, where it waits for others and then sees their
+  values. It locks an absent key by inserting it. Reads without a lock need a snapshot, which takes a second
+  connection.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, TypeVar, cast
+
+from ycsbpy.databases.sql.key_table import fits_one_statement
+from ycsbpy.drivers.access import AccessError, AutoCommit, refusal
+from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+
+    from ycsbpy.databases.sql.key_table import KeyTable, Stored
+    from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
+    from ycsbpy.drivers.access import Pair, Transaction
+
+__all__ = ["KeyCalls"]
+
+Answer = TypeVar("Answer")
+
+
+class KeyCalls(AutoCommit):
+    """The calls of one operation. Each is one statement, or a transaction if it is too large for that."""
+
+    def __init__(self, session: SqlSession, table: KeyTable, *, atomic: bool) -> None:
+        super().__init__(session.sessions.seconds)
+        self._session, self._table, self._atomic = session, table, atomic
+
+    def begin(self, *, pessimistic: bool = False) -> Transaction:
+        if pessimistic and not self._session.sessions.only_reads:
+            return _Pessimistic(self._session, self._table)
+        return _Optimistic(self._session, self._table, pessimistic=False)
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        checked_keys([key])
+        return await self._repeat_after_conflicts(lambda: self._table.value(self._session, key))
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        wanted = checked_keys(keys)
+        if not fits_one_statement(dict.fromkeys(wanted)):
+            return await super().get_many(wanted)
+        return dict(_pairs(await self._repeat_after_conflicts(lambda: self._table.read(self._session, wanted))))
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        def scan() -> Awaitable[list[Stored]]:
+            return self._table.scan(self._session, start, end, count, reverse=reverse, keys_only=keys_only)
+
+        return _pairs(await self._repeat_after_conflicts(scan))
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        _refuse_ttl(ttl)
+        values = checked_pairs(pairs)
+        if fits_one_statement(values):
+            await self._repeat_after_conflicts(lambda: self._table.put(self._session, values))
+        else:
+            await super().put_many(values)
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        deleted = checked_keys(keys)
+        if fits_one_statement(dict.fromkeys(deleted)):
+            await self._repeat_after_conflicts(lambda: self._table.delete(self._session, deleted))
+        else:
+            await super().delete_many(deleted)
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        _refuse_ttl(ttl)
+        if not self._atomic:
+            raise refusal("atomic")
+        checked_pairs({key: value})
+        checked_pairs({key: b"" if expected is None else expected})
+
+        async def swap() -> tuple[bool, bytes | None]:
+            if expected is None:
+                has_written = await self._table.insert(self._session, {key: value})
+            else:
+                has_written = await self._table.replace(self._session, key, expected, value)
+            before = expected if has_written else await self.get(key)
+            if before == expected and not has_written:
+                raise write_conflict()
+            return has_written, before
+
+        return await self._repeat_after_conflicts(swap)
+
+    async def _repeat_after_conflicts(self, call: Callable[[], Awaitable[Answer]]) -> Answer:
+        """Repeat a call until it has no conflict, or its time is over. Even a single statement can be the victim of a
+        deadlock."""
+        deadline = time.monotonic() + self._seconds
+        while True:
+            try:
+                return await call()
+            except AccessError as error:
+                if not error.is_conflict or time.monotonic() >= deadline:
+                    raise
+
+
+class _Snapshot(BufferedTransaction):
+    """The reads of a snapshot, which both kinds of transactions share. The server hears of an SQL transaction only at
+    its first statement."""
+
+    def __init__(self, session: SqlSession, table: KeyTable, *, pessimistic: bool) -> None:
+        super().__init__(pessimistic=pessimistic)
+        self._table = table
+        self._snapshot = cast("SqlTransaction", session.begin(isolation="repeatable read"))
+        self._versions: dict[bytes, int | None] = {}
+        """Of the keys that were read in the snapshot; ``None`` for an absent one."""
+
+    async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
+        rows = await self._table.read(self._snapshot, keys)
+        self._versions |= dict.fromkeys(keys) | {row.key: row.version for row in rows}
+        return dict(_pairs(rows))
+
+    async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+        rows = await self._table.scan(self._snapshot, start, end, count, reverse=reverse, keys_only=keys_only)
+        self._versions |= {row.key: row.version for row in rows}
+        return _pairs(rows)
+
+    async def _end_reading(self) -> None:
+        """End a snapshot in which nothing was written. Its reads are right even if that fails."""
+        with suppress(AccessError):
+            await self._snapshot.commit()
+        await self._snapshot.rollback()
+
+    async def rollback(self) -> None:
+        await super().rollback()
+        await self._snapshot.rollback()
+
+
+class _Optimistic(_Snapshot):
+    async def _commit(self) -> None:
+        if not self._writes:
+            await self._end_reading()
+            return
+        table, transaction, writes = self._table, self._snapshot, dict(sorted(self._writes.items()))
+        await self._read([key for key in writes if key not in self._versions])
+        present = {key: self._versions[key] for key in writes if self._versions[key] is not None}
+        newest = await table.read(transaction, list(present), locks=True)
+        if {row.key: row.version for row in newest} != present:
+            raise write_conflict()
+        if not await table.insert(transaction, {key: writes[key] for key in writes if key not in present}):
+            raise write_conflict()
+        await table.put(transaction, {key: writes[key] for key in present if writes[key] is not None})
+        await table.delete(transaction, [key for key in writes if writes[key] is None])
+        await transaction.commit()
+
+
+class _Pessimistic(_Snapshot):
+    def __init__(self, session: SqlSession, table: KeyTable) -> None:
+        super().__init__(session, table, pessimistic=True)
+        self._locking = cast("SqlTransaction", session.begin(isolation="read committed"))
+
+    async def _lock(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
+        table, transaction = self._table, self._locking
+        found = dict(_pairs(await table.read(transaction, keys, locks=True)))
+        if absent := [key for key in keys if key not in found]:
+            await table.occupy(transaction, absent)
+            found.update(_pairs(await table.read(transaction, absent, locks=True)))
+        return found
+
+    async def _commit(self) -> None:
+        """A key that is deleted without a lock may be absent, so it is first locked by a row without a value."""
+        table, transaction = self._table, self._locking
+        writes = sorted(self._writes.items())
+        await table.put(
+            transaction, {key: value for key, value in writes if value is not None or key not in self._locked}
+        )
+        await table.delete(transaction, sorted(key for key, value in self._known.values.items() if value is None))
+        await transaction.commit()
+        await self._end_reading()
+
+    async def rollback(self) -> None:
+        try:
+            await self._locking.rollback()
+        finally:
+            await super().rollback()
+
+
+def _pairs(rows: Iterable[Stored]) -> list[Pair]:
+    return [(row.key, row.value) for row in rows]
+
+
+def _refuse_ttl(ttl: int | None) -> None:
+    if ttl:
+        raise refusal("ttl in sql")

@@ -1,0 +1,220 @@
+"""The table in which an SQL server keeps the keys and values of a scenario, and the statements on it.
+
+Each write gives its rows a new random version, by which a transaction notices the changes of others. A row whose value
+is NULL only holds the lock of an absent key, and is deleted before the commit.
+
+The table is created when a call on keys needs it, so a scenario with only ``db.sql`` never gets one.
+"""
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from functools import cache, lru_cache
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy._native.channels import Rows
+from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.layout import VERSION
+from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
+from ycsbpy.drivers.access import AccessError
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.dialect import Dialect
+    from ycsbpy.databases.sql.layout import Layout
+    from ycsbpy.databases.sql.sessions import SqlSession
+
+__all__ = ["KeyTable", "Stored", "fits_one_statement"]
+
+_KEY_BYTES = 2048
+"""The indexes of PostgreSQL and InnoDB take little more."""
+_DEFINITIONS = {
+    POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION} BIGINT NOT NULL)",
+    MYSQL: f"(k VARBINARY({_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION} BIGINT NOT NULL) ENGINE=InnoDB",
+}
+_MOST_ROWS = 256
+_MOST_BYTES = 1 << 20
+"""Both for one statement, unless it has a single row."""
+_NO_LIMIT = 2**62
+_DUPLICATE = ("unique_violation", "dup_entry")
+
+
+class Stored(NamedTuple):
+    key: bytes
+    value: bytes
+    version: int
+
+
+class KeyTable:
+    """The statements on the table with a scenario's keys and values. Each call takes the session or the transaction
+    that sends its statements. Keys are passed in their order, so that two statements lock them in the same one."""
+
+    def __init__(self, dialect: Dialect, catalog: SqlCatalog, name: str) -> None:
+        self._dialect, self._catalog, self._name = dialect, catalog, name
+        self._quoted = ""
+        """The name in statements; empty until the table is known to exist."""
+        self._preparing: asyncio.Task[None] | None = None
+
+    # -- the table
+
+    async def create(self) -> None:
+        """Create the table unless it exists. Raises ``ClusterError``, and ``UsageError`` if it has other columns."""
+        layout = await self._catalog.look_at(self._name)
+        if not layout.exists:
+            definition = _DEFINITIONS[self._dialect.syntax]
+            await self._catalog.create_once(f"{self._dialect.qualified(layout.name)} {definition}")
+            layout = await self._catalog.look_at(self._name)
+        self._use(layout)
+
+    def _use(self, layout: Layout) -> None:
+        if not layout.holds_keys:
+            raise UsageError(
+                f"the table {printable(self._name)} is not one of a scenario's keys and values, because it has other "
+                "columns; take another with --table"
+            )
+        self._quoted = self._dialect.qualified(layout.name)
+
+    async def _exists(self, session: SqlSession) -> bool:
+        """Create the table if it is missing, unless the session only reads. All callers wait for one attempt."""
+        if not self._quoted and (layout := self._catalog.last_layout(self._name)).exists:
+            self._use(layout)
+        if self._quoted or session.sessions.only_reads:
+            return bool(self._quoted)
+        if self._preparing is None or self._preparing.done():
+            self._preparing = asyncio.create_task(self.create())
+        try:
+            await asyncio.shield(self._preparing)
+        except ClusterError as error:
+            raise AccessError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
+        return True
+
+    async def _send(self, session: SqlSession, text: str, values: Sequence[object], marks: str = "") -> Rows:
+        """Send one statement. ``text`` has the places ``{table}`` and ``{marks}``. Statements that differ in the marks
+        count as one."""
+        if not self._quoted and not await self._exists(session):
+            session.sessions.statement(_filled_in(text, "missing", marks))  # refuses a write
+            return Rows()
+        whole = _filled_in(text, self._quoted, marks)
+        statement = session.sessions.known.get(whole)
+        if statement is None:
+            statement = session.statement_on_keys(whole, counted_as=_filled_in(text, self._quoted, "(…)"))
+        return await session.submit(statement, values)
+
+    # -- reads
+
+    async def value(self, session: SqlSession, key: bytes) -> bytes | None:
+        """The value of a key. This is the most frequent call, and needs no version."""
+        rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
+        return rows[0][0] if rows else None
+
+    async def read(self, session: SqlSession, keys: Sequence[bytes], *, locks: bool = False) -> list[Stored]:
+        """The rows of those keys that exist."""
+        text = f"SELECT k, v, {VERSION} FROM {{table}}{self._dialect.index_hint} WHERE k IN {{marks}}"
+        if locks:
+            text += " ORDER BY k FOR UPDATE"
+        rows = await self._send_for_keys(session, text, keys)
+        return [Stored(key, value, version) for key, value, version in rows if value is not None]
+
+    async def scan(
+        self, session: SqlSession, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool
+    ) -> list[Stored]:
+        columns = f"k, NULL, {VERSION}" if keys_only else f"k, v, {VERSION}"
+        bounds = [start, end] if end else [start]
+        where = "k >= $1 AND k < $2" if end else "k >= $1"
+        order = "k DESC" if reverse else "k"
+        text = f"SELECT {columns} FROM {{table}}{self._dialect.index_hint} WHERE {where} ORDER BY {order}"
+        rows = await self._send(session, f"{text} LIMIT ${len(bounds) + 1}", [*bounds, min(count, _NO_LIMIT)])
+        return [Stored(key, value or b"", version) for key, value, version in rows]
+
+    # -- writes
+
+    async def insert(self, session: SqlSession, values: Mapping[bytes, bytes | None]) -> bool:
+        """Add rows. Returns False if one of the keys exists; a transaction can then only be rolled back."""
+        try:
+            await self._insert(session, values, "")
+        except AccessError as error:
+            if error.result.error not in _DUPLICATE:
+                raise
+            return False
+        return True
+
+    async def put(self, session: SqlSession, values: Mapping[bytes, bytes | None]) -> None:
+        await self._insert(session, values, self._dialect.on_conflict(["k"], ["v", VERSION]))
+
+    async def occupy(self, session: SqlSession, keys: Sequence[bytes]) -> None:
+        """Lock keys that seem to be absent, by rows without a value. A key that exists by now is only locked."""
+        await self._insert(session, dict.fromkeys(keys), self._dialect.on_conflict(["k"], ["k"]))
+
+    async def replace(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
+        """Write the value if the key has the expected one, and return whether it had."""
+        text = f"UPDATE {{table}} SET v = $1, {VERSION} = $2 WHERE k = $3 AND v = $4"
+        return bool((await self._send(session, text, [value, _new_version(), key, expected])).changed)
+
+    async def delete(self, session: SqlSession, keys: Sequence[bytes]) -> None:
+        await self._send_for_keys(session, "DELETE FROM {table} WHERE k IN {marks}", keys)
+
+    async def _insert(self, session: SqlSession, values: Mapping[bytes, bytes | None], on_conflict: str) -> None:
+        if (longest := max(map(len, values), default=0)) > _KEY_BYTES:
+            detail = f"a key has {longest:,} bytes, and an SQL server takes {_KEY_BYTES:,}"
+            raise AccessError(Outcome.FAILED, "key_too_large", detail)
+        text = f"INSERT INTO {{table}} (k, v, {VERSION}) VALUES {{marks}} {on_conflict}"
+        version = _new_version()
+        for keys in _parts(values):
+            parameters = [version, *(each for key in keys for each in (key, values[key]))]
+            await self._send(session, text, parameters, _marks_for_rows(len(keys)))
+
+    async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
+        """Send a statement for some keys, in parts if they are many. The last key is repeated up to a power of two, so
+        that few statements are prepared."""
+        rows = Rows()
+        for first in range(0, len(keys), _MOST_ROWS):
+            part = list(keys[first : first + _MOST_ROWS])
+            part += part[-1:] * ((1 << (len(part) - 1).bit_length()) - len(part))
+            rows += await self._send(session, text, part, _marks_for_keys(len(part)))
+        return rows
+
+
+def fits_one_statement(values: Mapping[bytes, bytes | None]) -> bool:
+    return len(values) <= 1 or len(next(_parts(values))) == len(values)
+
+
+def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
+    """The keys of each statement."""
+    part: list[bytes] = []
+    part_bytes = 0
+    for key, value in values.items():
+        row_bytes = len(key) + len(value or b"")
+        if part and (len(part) == _MOST_ROWS or part_bytes + row_bytes > _MOST_BYTES):
+            yield part
+            part, part_bytes = [], 0
+        part.append(key)
+        part_bytes += row_bytes
+    if part:
+        yield part
+
+
+@lru_cache(maxsize=1000)
+def _filled_in(text: str, table: str, marks: str) -> str:
+    return text.format(table=table, marks=marks)
+
+
+@cache
+def _marks_for_keys(count: int) -> str:
+    return "(" + ", ".join(f"${number + 1}" for number in range(count)) + ")"
+
+
+@cache
+def _marks_for_rows(count: int) -> str:
+    """The first mark is the version of all rows."""
+    return ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(count))
+
+
+def _new_version() -> int:
+    """It is not drawn with ``random``, which a scenario may have given the same seed in each process."""
+    return secrets.randbits(63)

@@ -1,0 +1,139 @@
+"""The transaction that loads a block of records. It sends their plain inserts with many rows at a time.
+
+The rows of one text wait in a batch, and batches are sent in the order in which they began. A row joins the last batch
+of its text even if it thereby overtakes earlier rows of its record, but only if nothing can notice that: the tables
+differ, have no triggers, and no foreign key needs the earlier row. Nor does it overtake another record's row for a
+table with triggers, or with defaults that read. Otherwise it begins a new batch.
+
+Before any other statement, the record's own inserts are sent one by one, so that ``LAST_INSERT_ID()`` and ``lastval()``
+are those of this record.
+"""
+
+from __future__ import annotations
+
+import copy
+import sys
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy._native.channels import Statement, WaitingRows
+from ycsbpy.databases.sql.plain_inserts import PlainInsert, parts_of_insert
+from ycsbpy.databases.sql.sessions import SqlTransaction
+from ycsbpy.databases.sql.statements.insert_targets import find_in_mysql, find_in_postgres
+from ycsbpy.databases.sql.statements.preparation import Preparation
+from ycsbpy.databases.sql.statements.values import Written
+from ycsbpy.drivers.sessions import StatementError
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Sequence
+
+    from ycsbpy._native.channels import Rows, SqlStatement
+    from ycsbpy.databases.sql.sessions import SqlSession
+
+__all__ = ["BlockTransaction"]
+
+_MOST_BYTES = 1 << 20
+"""That wait to be sent. It is well below each server's limit for a statement."""
+_NUMBER_BYTES = 8
+
+
+class BlockTransaction(SqlTransaction):
+    """Call ``end_record`` after each record, and ``send_rest`` before the commit."""
+
+    def __init__(self, outer: SqlSession, *arguments: Any) -> None:
+        super().__init__(outer, *arguments)
+        self._waiting_rows = WaitingRows(self.sessions.merged, self._add_slowly, _MOST_BYTES)
+        self.end_record = self._waiting_rows.end_record
+        vars(self)["sql"] = self._waiting_rows.sql  # so that a usual row needs no Python
+        self._sent: dict[SqlStatement, PlainInsert] = {}
+        self._last_sent: Awaitable[Rows] | None = None
+
+    async def send_rest(self) -> None:
+        """Send all inserts, and wait for their answers."""
+        self.end_record()
+        self._send_batches()
+        last_sent, self._last_sent = self._last_sent, None
+        if last_sent is not None:
+            await last_sent
+
+    def name_caller(self, error: BaseException) -> None:
+        """If an insert that had waited has caused this error, add the user's line to the error."""
+        guard = self.guard
+        if isinstance(error, StatementError) and guard is not None and guard.statement in self._sent:
+            error.line = self._sent[guard.statement].caller
+
+    def release(self) -> None:
+        """No more rows can wait. Those of a failed block are freed now, and not by the garbage collector."""
+        vars(self).pop("sql", None)
+        self._waiting_rows.take_batches()
+        super().release()
+
+    def _add_slowly(self, text: str, values: Sequence[object]) -> Awaitable[Rows]:
+        """``sql`` for another statement, a new text, a rare value, or a row after which the batches are full."""
+        sessions = self.sessions
+        insert = sessions.merged.get(text)
+        if insert is None and isinstance(text, str) and (parts := parts_of_insert(text)) is not None:
+            sessions.statement(text)  # refuses wrong marks
+            frame = sys._getframe(1)  # noqa: SLF001  an error comes when the caller has long returned
+            caller = frame.f_code.co_filename, frame.f_lineno
+            insert = PlainInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
+            sessions.merged[text] = insert
+            return self._add(insert, values, is_new=True)
+        if insert is None or insert.marks != len(values):
+            self._send_all()
+            return super().sql(text, values)
+        return self._add(insert, values, is_new=False)
+
+    def _add(self, insert: PlainInsert, values: Sequence[object], *, is_new: bool) -> Awaitable[Rows]:
+        if insert.marks != len(values):
+            return super().submit(insert.statement_for(1), values)  # raises the usual error
+        size = sum(map(self._size_of, values))
+        answer = self._waiting_rows.add(insert, tuple(map(_snapshot, values)), size)
+        return self._answer(answer, insert if is_new else None)
+
+    def _size_of(self, value: object) -> int:
+        """Raises ``TypeError`` for a value that cannot be sent."""
+        plain = None if value is None else self.sessions.dialect.syntax.plain_value(value)
+        data = plain.text if isinstance(plain, Written) else plain
+        return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
+
+    async def _answer(self, answer: Rows, new_insert: PlainInsert | None) -> Rows:
+        if new_insert is not None:
+            table, targets = new_insert.parts.table, self.sessions.insert_targets
+            if table not in targets:
+                find = find_in_mysql if self.sessions.dialect.syntax.is_mysql else find_in_postgres
+                targets[table] = await find(self._query, table)
+            new_insert.learn(targets[table])
+        if self._waiting_rows.is_full:
+            of_record = self._waiting_rows.of_record
+            last_of_record = of_record[-1:]
+            del of_record[-1:]
+            await self.send_rest()
+            of_record[:0] = last_of_record
+        return answer
+
+    def _query(self, text: str, *values: object) -> Awaitable[Rows]:
+        """A query of ycsbpy's own, which results do not count."""
+        return self.submit(Preparation(self.sessions.dialect.syntax, Statement()).statement(text), values)
+
+    def _send_all(self) -> None:
+        self._send_batches()
+        for insert, values in self._waiting_rows.of_record:
+            self._send(insert, insert.statement_for(1), values)
+        self._waiting_rows.of_record.clear()
+
+    def _send_batches(self) -> None:
+        for batch in self._waiting_rows.take_batches():
+            for statement, values in batch.insert.calls_for(batch):
+                self._send(batch.insert, statement, values)
+
+    def _send(self, insert: PlainInsert, statement: SqlStatement, values: Sequence[object]) -> None:
+        """Nobody needs to wait for it: if it fails, so do the statements after it."""
+        self._sent[statement] = insert
+        self._last_sent = self.submit(statement, values)
+
+
+def _snapshot(value: object) -> object:
+    """The caller may change a value while its row waits."""
+    if isinstance(value, bytearray | memoryview):
+        return bytes(value)
+    return copy.deepcopy(value) if isinstance(value, dict | list | tuple) else value

@@ -1,0 +1,73 @@
+"""What the engine's codecs for SQL servers get from the driver: statements, errors, addresses and logins."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENTS
+from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.sql.driver import SqlDriver
+    from ycsbpy.ops import Result
+
+__all__ = ["SqlPath"]
+
+
+class SqlPath(ServerPath):
+    """What the paths of MySQL and PostgreSQL share. A subclass logs in."""
+
+    def __init__(self, driver: SqlDriver) -> None:
+        self._driver, self._dialect = driver, driver.dialect
+        self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
+        self.connect_seconds = self._dialect.seconds
+        self.renewals = self._dialect.renewals
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=self._driver.statements.fields, text_values=True)
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        """Each thread has the same number of connections to each server."""
+        if len(self._dialect.addresses) == 1:
+            return {0: clients}
+        return {0: threads * self._dialect.connections_for(-(-clients // threads))}
+
+    async def prepare(self) -> None:
+        await self._driver.release_connections()
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``
+            return self._driver.result_of_fewer_rows(self.table)
+        number, _, sqlstate = code.partition("/")
+        result = self._dialect.error_result(int(number), sqlstate, message)
+        if result is not None and result.error == NO_TABLE:
+            return result._replace(outcome=Outcome.NOT_FOUND)
+        return result
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        """``ext/servers/sql/statements.hpp`` has the questions."""
+        dialect, statements, table = self._dialect, self._driver.statements, self.table
+        if topic == "settings":
+            prepared = STATEMENTS if dialect.names_statements else 0
+            inserts = self._driver.rows_per_insert
+            return self.is_load, self.batch > 1, dialect.most_parameters, inserts, prepared, self.longest_message
+        rows, fields = int(words[0]), tuple(word.decode() for word in words[1:])
+        match topic:
+            case "read":
+                text, _ = statements.read(table, fields)
+            case "read_many":
+                text, _ = statements.read_many(table, fields, rows)
+            case "scan":
+                text, _ = statements.scan(table, fields)
+            case "insert":
+                text = statements.insert(table, fields, rows)
+            case "update":
+                text = statements.update(table, fields)
+            case _:
+                text = statements.delete(table, rows)
+        return (text,)

@@ -1,0 +1,74 @@
+"""Asks an SQL server the questions that a job can do without.
+
+Many servers and proxies speak the protocols of MySQL and PostgreSQL. One may refuse such a question, never answer it,
+or close the connection, and still run the workload.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, TypeVar
+
+from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
+from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.errors import ClusterError
+from ycsbpy.ops import Outcome, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
+
+__all__ = ["OptionalQuestions"]
+
+T = TypeVar("T")
+
+_UNANSWERED = Result(Outcome.FAILED, error="unanswered")
+
+
+class OptionalQuestions:
+    """Asks questions, and remembers those that the server has not answered."""
+
+    def __init__(self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection]) -> None:
+        self._dialect, self._calls, self._pool = dialect, calls, pool
+        self.unanswered: dict[str, str] = {}
+        """The reason, for each topic that got no answer. Such a topic is not asked again."""
+
+    async def ask(self, topic: str, question: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
+        """Return the answer, or a ``Result`` if there is none. Raises ``ClusterError`` only if the server does not
+        answer the plainest query either."""
+        if topic in self.unanswered:
+            return _UNANSWERED
+        was_sent = False
+
+        async def attempt(connection: SqlConnection) -> T | Result:
+            nonlocal was_sent
+            was_sent = True
+            try:
+                return await question(connection)
+            except Exception as error:
+                if (refusal := self._dialect.refusal(error)) is None:
+                    raise
+            if refusal.error not in (NO_TABLE, NOT_ALLOWED):  # after a panic, TiDB sends an error and then closes
+                with suppress(Exception):
+                    await connection.leave()
+                connection.abort()
+            return refusal
+
+        try:
+            with reading_the_leader():
+                return await self._calls.ask(self._pool, attempt)
+        except ClusterError as error:
+            if not was_sent or not await self._is_alive():
+                raise
+            self.unanswered[topic] = str(error)
+            return _UNANSWERED
+
+    async def _is_alive(self) -> bool:
+        try:
+            await self._calls.ask(self._pool, lambda connection: connection.rows("SELECT 1", []))
+        except ClusterError:
+            return False
+        return True

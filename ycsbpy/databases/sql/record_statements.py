@@ -1,0 +1,110 @@
+"""The statements for records. Each is written once, because a connection finds the prepared one by its text."""
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.sql.layout import Layout, TableName
+from ycsbpy.databases.sql.settings import KEY, KEY_LENGTH
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.databases.sql.dialect import Dialect
+
+__all__ = ["Names", "Statements"]
+
+Names = tuple[str, ...]
+
+_PARAMETER_BYTES = 12
+"""What a statement needs for the type and the length of a parameter."""
+
+
+class Statements:
+    """Writes the SQL for each operation on records, and keeps it. Queries come with the fields that they return, in the
+    configured order. ``fields=None`` means all."""
+
+    def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
+        self.fields: Names = tuple(fields)
+        self._position = {name: position for position, name in enumerate(fields)}
+        self._dialect = dialect
+        self._layouts: dict[str, Layout] = {}
+        cached = lru_cache(maxsize=4096)
+        self.read, self.read_many, self.scan = cached(self._read), cached(self._read_many), cached(self._scan)
+        self.insert, self.update, self.delete = cached(self._insert), cached(self._update), cached(self._delete)
+
+    def layout(self, table: str) -> Layout:
+        return self._layouts.get(table) or Layout(TableName(table))
+
+    def use(self, table: str, layout: Layout) -> None:
+        """From now on, write the table's statements for this layout."""
+        self._layouts[table] = layout
+        for written in (self.read, self.read_many, self.scan, self.insert, self.update, self.delete):
+            written.cache_clear()
+
+    def insert_bytes(self, record: int) -> int:
+        """What a statement needs for a record whose values have that many bytes."""
+        return record + KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_BYTES
+
+    def in_order(self, fields: Iterable[str]) -> Names:
+        """Fields that are not configured come last. The server says whether they exist."""
+        return tuple(sorted(dict.fromkeys(fields), key=lambda name: self._position.get(name, len(self.fields))))
+
+    def _read(self, table: str, fields: Names | None) -> tuple[str, Names]:
+        """Parameter: the key."""
+        select, names = self._select(table, fields, with_key=fields == ())
+        return f"{select} WHERE {KEY} = {self._dialect.mark(1)}", names
+
+    def _read_many(self, table: str, fields: Names | None, count: int) -> tuple[str, Names]:
+        """Parameters: the keys. Each row ends with its key."""
+        select, names = self._select(table, fields, with_key=True)
+        return f"{select} WHERE {KEY} IN ({self._dialect.marks(count)})", names
+
+    def _scan(self, table: str, fields: Names | None) -> tuple[str, Names]:
+        """Parameters: the first key, and the number of rows. Each row ends with its key."""
+        select, names = self._select(table, fields, with_key=True)
+        mark = self._dialect.mark
+        return f"{select} WHERE {KEY} >= {mark(1)} ORDER BY {KEY} LIMIT {mark(2)}", names
+
+    def plain_insert(self, table: str, fields: Names, count: int) -> str:
+        """Like ``insert``, but it fails if a record exists."""
+        dialect, width = self._dialect, 1 + len(fields)
+        rows = ", ".join(f"({dialect.marks(width, 1 + row * width)})" for row in range(count))
+        return f"INSERT INTO {self._name(table)} ({', '.join([KEY, *map(dialect.quoted, fields)])}) VALUES {rows}"
+
+    def _insert(self, table: str, fields: Names, count: int) -> str:
+        """Parameters: the key and the fields of each row."""
+        dialect, insert = self._dialect, self.plain_insert(table, fields, count)
+        if not self.layout(table).replaces:
+            return insert
+        return f"{insert} {dialect.on_conflict([KEY], [dialect.quoted(name) for name in fields])}"
+
+    def _update(self, table: str, fields: Names) -> str:
+        """Parameters: the fields, and the key."""
+        quoted, mark = self._dialect.quoted, self._dialect.mark
+        changes = ", ".join(f"{quoted(name)} = {mark(number)}" for number, name in enumerate(fields, 1))
+        return f"UPDATE {self._name(table)} SET {changes or f'{KEY} = {KEY}'} WHERE {KEY} = {mark(len(fields) + 1)}"
+
+    def _delete(self, table: str, count: int) -> str:
+        """Parameters: the keys."""
+        marks = self._dialect.marks(count)
+        condition = f"= {marks}" if count == 1 else f"IN ({marks})"
+        return f"DELETE FROM {self._name(table)} WHERE {KEY} {condition}"
+
+    def _select(self, table: str, fields: Names | None, *, with_key: bool) -> tuple[str, Names]:
+        dialect, layout = self._dialect, self.layout(table)
+        names = self.fields if fields is None else self.in_order(fields)
+        columns = [self._value(layout, name, dialect.quoted(name)) for name in names]
+        if with_key:
+            columns.append(self._value(layout, KEY, KEY))
+        hint = dialect.index_hint if layout.key.is_primary else ""
+        return f"SELECT {', '.join(columns)} FROM {self._name(table)}{hint}", names
+
+    def _value(self, layout: Layout, name: str, in_sql: str) -> str:
+        column = layout.columns.get(self._dialect.column_name(name))
+        return self._dialect.unpadded(in_sql) if column and column.is_padded else in_sql
+
+    def _name(self, table: str) -> str:
+        return self._dialect.qualified(self.layout(table).name)

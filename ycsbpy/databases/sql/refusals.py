@@ -1,0 +1,81 @@
+"""The transaction of an operation with ``expect=``, which can go on after the server has refused a statement.
+
+PostgreSQL ends a transaction at its first error, so each statement gets a savepoint. None is released: that would cost
+another round trip, and would release the user's own savepoints too. MySQL undoes only the statement, but after some
+errors the whole transaction, and the error does not say which. So we ask before the next statement.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
+from ycsbpy.databases.sql.statements.parsing import POSTGRES, Effect, parse
+from ycsbpy.drivers.access import ended_by, refusal
+from ycsbpy.drivers.sessions import StatementError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+__all__ = ["ExpectingTransaction"]
+
+
+class ExpectingTransaction(SqlTransaction):
+    """``is_expected`` says whether the function may go on after an error. A statement is sent only when the one before
+    it has its answer."""
+
+    def __init__(self, outer: SqlSession, isolation: str, is_expected: Callable[[StatementError], object]) -> None:
+        super().__init__(outer, isolation)
+        self._is_expected = is_expected
+        self._needs_savepoints = self.sessions.dialect.syntax is POSTGRES
+        self._turn = asyncio.Lock()
+        self._must_recover = False
+        self._refusal: StatementError | None = None
+        """The last expected one."""
+
+    def sql(self, text: str, values: Sequence[object] = ()) -> Any:
+        if self._refusal is not None and self._refusal.ends_transaction:
+            raise ended_by(self._refusal)
+        self._ensure_begun()
+        if text not in self.sessions.known:  # now, because this notes the user's line
+            self.sessions.statement(text)
+        return self._send_in_turn(text, values)
+
+    async def _send_in_turn(self, text: str, values: Sequence[object]) -> Any:
+        can_be_undone = not self._needs_savepoints or parse(text, POSTGRES).effect is not Effect.STEERS
+        async with self._turn:
+            await self._recover()
+            if self.has_ended:
+                raise refusal("ended")
+            if self._needs_savepoints and can_be_undone:
+                self._steer("SAVEPOINT ycsbpy")  # nobody waits for it; if it fails, so does the statement
+            try:
+                return await super().sql(text, values)
+            except StatementError as error:
+                if self._is_expected(error):
+                    error.ends_transaction = error.is_conflict or not can_be_undone
+                    self._refusal, self._must_recover = error, not error.ends_transaction
+                raise
+
+    async def _recover(self) -> None:
+        """Continue the transaction after an expected refusal. One that is not caught needs only its ``ROLLBACK``."""
+        if self._must_recover and not self.has_ended:
+            assert self.guard is not None
+            self._must_recover, self.guard.failure = False, None
+            await self._steer("ROLLBACK TO SAVEPOINT ycsbpy" if self._needs_savepoints else "SELECT 1")
+
+    async def commit(self) -> None:
+        await self._recover()
+        await super().commit()
+
+    async def rollback(self) -> None:
+        """After a refusal in ``asyncio.gather``, the next statement may be on its way. We wait for it, because a busy
+        connection would be closed."""
+        self.has_ended = True
+        try:
+            if self._refusal is not None:
+                async with self._turn:
+                    pass
+        finally:
+            await super().rollback()

@@ -1,0 +1,156 @@
+"""The tables and views that a scenario creates on an SQL server, and the log of its load.
+
+``objects.py`` finds and drops them. The log is a set of rows in the table of notes: the name of a row is the first
+record of a block, and its note is the block's end.
+"""
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
+
+from __future__ import annotations
+
+import hashlib
+import re
+from abc import abstractmethod
+from typing import TYPE_CHECKING, Any, ClassVar, cast
+
+from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.key_table import KeyTable
+from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, drop_text, in_groups
+from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
+from ycsbpy.drivers.own_tables import LoadLog, OwnTables
+from ycsbpy.errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ycsbpy._native.channels import Rows
+    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.dialect import Dialect
+    from ycsbpy.databases.sql.schema.objects import Objects
+    from ycsbpy.databases.sql.sessions import SqlSession
+    from ycsbpy.drivers.own_tables import DatabaseObject, Guard, Rights
+    from ycsbpy.drivers.sessions import Sessions
+
+__all__ = ["SqlTables", "ask_as_client"]
+
+_TABLES_IN_QUERY = 50
+_INSERT_IF_ABSENT = re.compile(
+    r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
+)
+"""The server refuses this statement unless the table has the key that it names. ``INSERT IGNORE`` proves no key."""
+
+
+class SqlTables(OwnTables):
+    _objects_class: ClassVar[type[Objects]]
+
+    def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
+        self._dialect, self._catalog = dialect, catalog
+        self._objects = self._objects_class(dialect, catalog)
+        self._rows = self._objects.rows
+
+    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+        return {name: table.identity for name, table in (await self._objects.tables(names)).items()}
+
+    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+        return await self._objects.same(noted, present)
+
+    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+        await self._objects.add_marks((await self._objects.tables(names)).values())
+        return await self.identities(names)
+
+    def guard(self, rights: Rights) -> Guard:
+        return ScriptGuard(rights, self._objects)
+
+    async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        return await self._objects.still_there(noted)
+
+    async def other_notes(self, table: str, name: str) -> dict[str, str]:
+        notes, about = await self._catalog.place_of_notes(table)
+        rows = await self._rows(f"SELECT about, note FROM {notes} WHERE name = {self._dialect.mark(1)}", name)
+        return {row[0]: row[1] for row in rows if row[0] != about}
+
+    @abstractmethod
+    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+        """Whether all of these tables exist, and a write costs the same in each of them."""
+
+    async def are_empty(self, names: Sequence[str]) -> bool:
+        return await self._show_no_rows([table.reference for table in (await self._objects.tables(names)).values()])
+
+    async def _show_no_rows(self, tables: Sequence[str]) -> bool:
+        for first in range(0, len(tables), _TABLES_IN_QUERY):
+            tests = (f"EXISTS (SELECT 1 FROM {table})" for table in tables[first : first + _TABLES_IN_QUERY])
+            if await self._rows(f"SELECT 1 FROM (SELECT 1 AS one) AS once WHERE {' OR '.join(tests)}"):
+                return False
+        return True
+
+    async def drop(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+    ) -> None:
+        if not (doomed := [*objects, *(await self._objects.tables(names)).values()]):
+            return
+        unshared = [each for each in doomed if each.kind not in SHARED_KINDS]
+        if at_once and (dependents := await self._objects.dependents(unshared)):
+            texts = printable(", ".join(each.text for each in dependents), 400)
+            raise UsageError(
+                f"nothing is dropped, because others need what this scenario has created: {texts}; remove that first"
+            )
+        await self._objects.drop(doomed, at_once=at_once)
+
+    async def drop_statement(self, names: Sequence[str]) -> str:
+        return "; ".join(map(drop_text, in_groups((await self._objects.tables(names)).values())))
+
+    async def analyze(self, names: Sequence[str]) -> None:
+        for table in (await self._objects.tables(names)).values():
+            if table.kind == "table":
+                await self._catalog.command_on_whole(f"{self._dialect.analyze} {table.reference}")
+
+    async def create_key_table(self, table: str) -> None:
+        await KeyTable(self._dialect, self._catalog, table).create()
+
+    async def has_key_table(self, table: str) -> bool:
+        return (await self._catalog.look_at(table)).holds_keys
+
+    async def drop_key_table(self, table: str) -> None:
+        name = self._dialect.qualified(self._catalog.last_layout(table).name)
+        await self._catalog.command_on_whole(f"DROP TABLE IF EXISTS {name}")
+        await self._catalog.look_at(table)
+
+    async def load_log(self, table: str) -> LoadLog:
+        notes, about = await self._place_of_log(table)
+        rows = await self._rows(f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)}", about)
+        blocks = [range(first, end) for first, end in sorted((int(name), int(note)) for name, note in rows)]
+        loaded: list[range] = []
+        for block in filter(None, blocks):
+            if loaded and block.start <= loaded[-1].stop:
+                loaded[-1] = range(loaded[-1].start, max(block.stop, loaded[-1].stop))
+            else:
+                loaded.append(block)
+        insert = f"INSERT INTO {notes} (about, name, note) VALUES ($1, $2, $3)"
+        update = f"UPDATE {notes} SET note = $3 WHERE about = $1 AND name = $2"
+        return LoadLog(
+            loaded,
+            is_torn=not all(blocks),
+            begin_entry=lambda first: (insert, (about, str(first), str(first))),
+            finish_entry=lambda block: (update, (about, str(block.start), str(block.stop))),
+        )
+
+    async def repeatable_calls(self) -> Callable[[Any], bool]:
+        return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT.fullmatch(text) is not None
+
+    async def clear_load_log(self, table: str) -> None:
+        notes, about = await self._place_of_log(table)
+        if await self._rows(f"SELECT 1 FROM {notes} WHERE about = '{about}' LIMIT 1"):
+            await self._catalog.command_on_whole(f"DELETE FROM {notes} WHERE about = '{about}'")
+
+    async def _place_of_log(self, table: str) -> tuple[str, str]:
+        """The table with the notes, and a name in it that has only letters, digits and blanks."""
+        notes, about = await self._catalog.place_of_notes(table)
+        return notes, f"blocks of {hashlib.sha256(about.encode()).hexdigest()[:32]}"
+
+
+async def ask_as_client(clients: Sessions, sql: str, *values: object) -> Rows:
+    """Send a query on a connection of the clients. It is not counted."""
+    session = cast("SqlSession", clients.counted_as(0).session())
+    try:
+        return await session.sql(sql, values)
+    finally:
+        session.release()

@@ -1,0 +1,166 @@
+"""Reads what the statements of a function do, also inside of ``DO`` and of routines that it defines and calls.
+
+The meaning of a statement depends on those before it: they may have changed the search path, or the rules for quotes.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.sql.schema.actions import Action, Verb, actions_of, unquoted
+from ycsbpy.databases.sql.settings import NOTES
+from ycsbpy.databases.sql.statements.scripts import tokens_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ycsbpy.databases.sql.schema.objects import SessionState
+    from ycsbpy.databases.sql.statements.parsing import Syntax
+    from ycsbpy.databases.sql.statements.scripts import Step
+
+__all__ = ["REMOVING", "ScriptReader", "Statement"]
+
+REMOVING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES, Verb.DELETES, Verb.CHANGES})
+_BLOCKS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
+_BEFORE_STATEMENT = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
+_REMOVING_WORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
+_ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
+_OF_REPLICATION = frozenset({"gtid_purged", "gtid_slave_pos", "master_log_file", "source_log_file"})
+"""mysqldump writes statements with these words."""
+
+
+class Statement(NamedTuple):
+    step: Step
+    verb: str
+    """Its first word, in lower case."""
+    actions: Sequence[Action]
+    path: tuple[str, ...] | None
+    """The schemas in which the server looks for a name that has none; ``None`` if they are not known."""
+    runs_code: bool
+    """Whether it may create objects that it does not name."""
+    builds_removal: bool
+    """Whether it sends a text as a statement, which may remove something."""
+    objection: str
+    """Why it must not be in a script, whatever the database has."""
+    is_about_notes: bool
+
+
+class ScriptReader:
+    """Reads the statements of one connection, in their order."""
+
+    def __init__(self, syntax: Syntax, state: SessionState, routines: dict[str, Sequence[str]]) -> None:
+        """``routines`` has the tokens of the definitions that were read so far, by their names."""
+        self._syntax, self._state, self._routines = syntax, state, routines
+        self._path: tuple[str, ...] | None = state.path
+        self._unusual_quotes = state.unusual_quotes
+        self._has_removing_variable = False
+
+    def read(self, step: Step) -> Statement:
+        syntax = self._syntax
+        tokens = tokens_of(step.text, syntax)
+        words = [token.lower() for token in tokens] or [""]
+        actions = actions_of(tokens, is_mysql=syntax.is_mysql)
+        if syntax.is_mysql and "/*" in step.text:
+            plain = actions_of(tokens_of(step.text, syntax, runs_comments=False), is_mysql=True)
+            actions += [action for action in plain if action.verb in REMOVING | {Verb.ENTERS}]
+        is_about_notes = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
+        is_block = words[0] in _BLOCKS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
+        builds_removal = False
+        for action in actions:
+            if action.family == "function" and words[0] == "create":
+                self._routines[action.name.lower()] = tokens
+        if is_block or words[0] in ("select", "set"):
+            for code in self._code_run_by(tokens, is_block=is_block):
+                inner = list(_inner_statements(code))
+                actions += [_conditional(each) for part in inner for each in actions_of(part, is_mysql=syntax.is_mysql)]
+                sends_texts = any(part[0].lower() in ("execute", "prepare") for part in inner)
+                builds_removal |= sends_texts and (self._has_removing_variable or _has_removing_text(code))
+                self._path = None if "search_path" in " ".join(code).lower() else self._path
+        statement = Statement(
+            step=step,
+            verb=words[0],
+            actions=actions,
+            path=self._path,
+            runs_code=is_block or (words[0] == "select" and ("into" in words or bool(actions))),
+            builds_removal=builds_removal,
+            objection=self._objection(tokens, words),
+            is_about_notes=is_about_notes,
+        )
+        self._follow_settings(tokens, words)
+        return statement
+
+    def _code_run_by(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
+        """The tokens of a block, and of the known routines that a statement calls."""
+        pending, called = [self._with_body(tokens) if is_block else tokens], set[str]()
+        if is_block:
+            yield pending[0]
+        while pending:
+            for name in {unquoted(token).lower() for token in pending.pop()} & self._routines.keys() - called:
+                called.add(name)
+                pending.append(self._with_body(self._routines[name]))
+                yield pending[-1][1:]
+
+    def _with_body(self, tokens: Sequence[str]) -> Sequence[str]:
+        """PostgreSQL has the code of a block or a routine in quotes."""
+        if self._syntax.is_mysql or tokens[0].lower() not in ("do", "create"):
+            return tokens
+        parts = ([";", *tokens_of(unquoted(each), self._syntax), ";"] if _is_text(each) else [each] for each in tokens)
+        return [token for part in parts for token in part]
+
+    def _objection(self, tokens: Sequence[str], words: Sequence[str]) -> str:
+        if any(token[0] in self._unusual_quotes and _ESCAPED_QUOTE.search(token) for token in tokens):
+            return "has a backslash before a quote, and a setting leaves it unclear where that text ends"
+        if words[0] in ("set", "change") and not _OF_REPLICATION.isdisjoint(words):
+            return "changes the replication of the whole server"
+        if words[0] == "flashback" and (words[1:2] == ["cluster"] or {"timestamp", "tso"} & set(words)):
+            return "takes back the writes of others too"
+        return ""
+
+    def _follow_settings(self, tokens: Sequence[str], words: Sequence[str]) -> None:
+        if words[0] not in ("set", "reset", "select", "rollback", "abort", "discard"):
+            return
+        text = " ".join(words)
+        if self._syntax.is_mysql:
+            self._has_removing_variable |= "@" in words and _has_removing_text(tokens)
+            if "sql_mode" in text and "no_backslash_escapes" in text:
+                self._unusual_quotes = "'\""
+            elif "sql_mode" in text and re.search(r"ansi|oracle", text):
+                self._unusual_quotes += '"'
+            return
+        if "standard_conforming_strings" in text and unquoted(words[-1]) not in ("on", "true"):
+            self._unusual_quotes = "'"
+        if named := re.fullmatch(r"set (session )?(search_path (=|to)|schema) (?!default)(.*)", text):
+            self._path = self._path_of(tokens[-len(named[4].split(" , ")) * 2 + 1 :])
+        elif re.fullmatch(r"select (pg_catalog \. )?set_config \( 'search_path' , '[^']*' , false \)", text):
+            self._path = self._path_of(tokens_of(unquoted(tokens[-4]), self._syntax))
+        elif re.search(r"search_path|^set (local )?(schema|role|session (role|authorization))", text) or (
+            words[0] not in ("set", "select") and self._path != self._state.path
+        ):
+            self._path = None
+
+    def _path_of(self, tokens: Sequence[str]) -> tuple[str, ...] | None:
+        names = tuple(unquoted(token) if token[0] in "'\"" else token.lower() for token in tokens[::2])
+        return None if "$user" in names else names
+
+
+def _inner_statements(tokens: Sequence[str]) -> Iterator[Sequence[str]]:
+    """All that may be a statement within some code."""
+    end = len(tokens)
+    for at in reversed(range(len(tokens))):
+        if tokens[at] == ";":
+            end = at
+        elif at == 0 or tokens[at - 1].lower() in _BEFORE_STATEMENT:
+            yield tokens[at:end]
+
+
+def _conditional(action: Action) -> Action:
+    return action._replace(verb=Verb.MAY_CREATE) if action.verb is Verb.CREATES else action
+
+
+def _is_text(token: str) -> bool:
+    return len(token) > 1 and token[-1] in "'$" and token[0] in "'$eE" and token != unquoted(token)
+
+
+def _has_removing_text(tokens: Sequence[str]) -> bool:
+    return any(token != unquoted(token) and _REMOVING_WORDS.search(unquoted(token)) for token in tokens)

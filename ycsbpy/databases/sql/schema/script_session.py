@@ -1,0 +1,169 @@
+"""The session of a function that may change the schema. Its ``sql`` also takes a whole script, and sends
+only what the function's guard allows (``script_guard.py``)."""
+# ruff: noqa: SLF001  a script has a session of its own
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, cast
+
+from ycsbpy._native.channels import Rows, SqlStatement
+from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
+from ycsbpy.databases.sql.statements.parsing import Effect, refuse_unsupported
+from ycsbpy.databases.sql.statements.scripts import Step, split_script
+from ycsbpy.databases.sql.statements.session_changes import changes_session
+from ycsbpy.drivers.own_tables import GUARD
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.errors import UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
+    from ycsbpy.databases.sql.schema.script_reader import Statement
+
+__all__ = ["ScriptSession"]
+
+_SETTING = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
+_BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
+_DEFINITION = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
+"""A statement that is done wholly or not at all. ``CONCURRENTLY`` can leave an index that does not work."""
+_WITHOUT_NAME = re.compile(
+    r"\s*(create\s+(unique\s+)?index\s+(concurrently\s+)?on\s"
+    r"|alter\s.*\badd\s+(foreign\s+key|unique|(unique\s+)?(index|key)|check)\s*\()",
+    re.IGNORECASE | re.DOTALL,
+)
+"""An index or a constraint that the server names, and so makes a second time without an error."""
+_EXISTS = frozenset(
+    """duplicate_table duplicate_object duplicate_column duplicate_function duplicate_schema table_exists_error
+    dup_keyname dup_fieldname multiple_pri_key fk_dup_name mysql_1826 sp_already_exists trg_already_exists""".split()  # noqa: SIM905  shorter
+)
+_EXISTS_BY_TEXT = ("multiple primary keys", "Duplicate key on write or update")
+"""For a second primary key on PostgreSQL, and a second foreign key of one name on MariaDB. Their errors are general."""
+
+
+class _GuardedTransaction(SqlTransaction):
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        return _send_one(self, text, values)
+
+
+class ScriptSession(SqlSession):
+    """A script gets a connection of its own, which is closed afterwards, and its settings with it."""
+
+    _transaction_class = _GuardedTransaction
+
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        syntax = self.sessions.dialect.syntax
+        steps = split_script(text, syntax) if isinstance(text, str) else None
+        if steps is None:
+            return _send_one(self, text, values)
+        if values:
+            raise UsageError("db.sql: a script takes no values; send the statement with the marks by itself")
+        if self._channel is not None and self._channel.is_in_transaction:
+            raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
+        for step in steps:
+            refuse_unsupported(step.text, syntax)
+        if steps and all(changes_session(step.text, syntax) for step in steps):  # they are meant for other statements
+            self.sessions.first_setting = self.sessions.first_setting or steps[0].text
+        return self._run(steps, _guard())
+
+    async def _run(self, steps: Sequence[Step], guard: ScriptGuard) -> Rows:
+        """Returns the rows of the last statement."""
+        session, rows = SqlSession(self.sessions), Rows()
+        try:
+            async with guard.turn:
+                for statement in await guard.allowed(self._for_pooler(steps), is_script=True):
+                    rows = await self._send_step(session, statement, guard)
+            if session._channel is not None and session._channel.is_in_transaction:
+                raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
+        finally:
+            if (channel := session._let_go()) is not None:
+                self.sessions.pool.discard(channel, is_lost=False)
+            session.release()
+            self._has_committed |= session.has_committed
+        return rows
+
+    async def _send_step(self, session: SqlSession, statement: Statement, guard: ScriptGuard) -> Rows:
+        """It is not prepared, and a ``$1`` in it belongs to a function."""
+        plain = SqlStatement(
+            text=statement.step.text.encode(),
+            id=0,
+            effect=Effect.UNKNOWN,
+            order=(),
+            returns_changed=False,
+            plain_value=self.sessions.dialect.syntax.plain_value,
+            counts=self.sessions.statements.counts_of("a script"),
+        )
+        try:
+            return await _send(session, statement, lambda: session.submit(plain, ()), guard, is_script=True)
+        except StatementError as error:
+            detail = f"line {statement.step.line} of the script: {error.result.detail}"
+            outcome, name = error.result.outcome, error.result.error
+            raise StatementError(outcome, name, detail, is_mistake=error.is_mistake) from None
+
+    def _for_pooler(self, steps: Sequence[Step]) -> Sequence[Step]:
+        """A pooler keeps the server's connection, and may give each transaction another one. So a script with settings
+        is one transaction, which takes them back at its end."""
+        if not self.sessions.dialect.has_pooler or not any(_SETTING.match(step.text) for step in steps):
+            return steps
+        ending = ("SET CONSTRAINTS ALL IMMEDIATE", "RESET ALL", "RESET SESSION AUTHORIZATION", "RESET ROLE", "COMMIT")
+        work = [step for step in steps if not _BEGIN_OR_COMMIT.match(step.text)]
+        return [Step("BEGIN", 1), *work, *(Step(text, steps[-1].line) for text in ending)]
+
+
+def _guard() -> ScriptGuard:
+    guard = GUARD.get()
+    assert guard is not None, "a function that may change the schema runs only under a guard"
+    return cast("ScriptGuard", guard)
+
+
+async def _send_one(session: SqlSession, text: str, values: Sequence[object]) -> Rows:
+    """Send a statement that is no script, on the connection of its session."""
+
+    def send() -> Any:
+        return SqlSession.sql(session, text, values)
+
+    if not isinstance(text, str):
+        return cast("Rows", await send())  # which says what is wrong
+    guard = _guard()
+    async with guard.turn:
+        statements = await guard.allowed([Step(text, 1)], is_script=False)
+        return await _send(session, statements[0], send, guard, is_script=False) if statements else Rows()
+
+
+async def _send(
+    session: SqlSession,
+    statement: Statement,
+    send: Callable[[], Awaitable[Rows]],
+    guard: ScriptGuard,
+    *,
+    is_script: bool,
+) -> Rows:
+    """Send a statement, and tell the guard what became of it. A continued ``after_load`` passes over what it has
+    created before, except in a transaction, which each error ends on PostgreSQL."""
+    text, say = statement.step.text, guard.rights.say
+    may_be_repeated = guard.may_be_repeated(statement)
+    await guard.sending(statement)
+    try:
+        rows = await send()
+    except StatementError as error:
+        result, channel = error.result, session._channel
+        exists = result.error in _EXISTS or any(words in result.detail for words in _EXISTS_BY_TEXT)
+        is_certain = exists or error.is_mistake or (result.outcome is Outcome.FAILED and channel is not None)
+        guard.failed(statement, is_certain=is_certain, is_script=is_script)
+        is_in_transaction = channel is not None and channel.is_in_transaction
+        may_pass = exists and may_be_repeated and not is_in_transaction and _DEFINITION.match(text)
+        if not may_pass or not await guard.meets_own_work(statement):
+            raise
+        say(f"passed over a statement: {result.detail}")
+        return Rows()
+    except BaseException:
+        guard.failed(statement, is_certain=False, is_script=is_script)
+        raise
+    guard.succeeded(statement)
+    if may_be_repeated and _WITHOUT_NAME.match(text):
+        shown = printable(" ".join(text.split()), 200)
+        say(f"warning: has no name, so it is there twice if after_load ran before: {shown}")
+    return rows

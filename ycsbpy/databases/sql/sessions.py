@@ -1,0 +1,326 @@
+"""The sessions and transactions of a scenario on an SQL server.
+
+An operation keeps one connection from its first statement to its end. Statements are sent in the order in which they
+are called, also from ``asyncio.gather``. What every operation does is in ``ext/bindings/sql_sender.pxi``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Self, cast
+
+from ycsbpy._native.channels import SqlSender, SqlStatement, TransactionSender
+from ycsbpy.databases.common.calls import take_connection
+from ycsbpy.databases.common.connections import Pool
+from ycsbpy.databases.sql.statements.parsing import Effect, parse
+from ycsbpy.databases.sql.statements.preparation import Preparation
+from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
+from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
+from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.sessions import (
+    CANNOT_WRITE,
+    NO_KEYS_BESIDE_TABLES,
+    UNMEASURED_S,
+    Session,
+    Sessions,
+    StatementError,
+    StatementTally,
+)
+from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
+    from ycsbpy._native.channels import Request, SqlChannel
+    from ycsbpy.databases.sql.channels import Channels
+    from ycsbpy.databases.sql.dialect import Dialect
+    from ycsbpy.databases.sql.statements.insert_targets import Target
+    from ycsbpy.drivers.access import Access, Transaction
+
+__all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
+
+_MOST_TEXTS = 2000
+_MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
+_SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
+_INCOMPLETE_ROLLBACK = 1196
+"""The number of MySQL's warning."""
+_ENDED_EARLY = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
+_WITHOUT_TRANSACTIONS = "the server cannot undo one of its changes, such as a write to MyISAM; use InnoDB"
+
+
+@dataclass(frozen=True, slots=True)
+class ChannelSetUp:
+    """Calls a user's function with a session on a new connection."""
+
+    function: Callable[[Session], Awaitable[None]]
+    sessions: SqlSessions = field(compare=False)
+
+    async def __call__(self, channel: SqlChannel) -> None:
+        session = self.sessions.session()
+        session._channel = channel
+        await self.function(session)
+        channel.has_committed = False
+
+
+class _SingleUse(Pool["SqlChannel"]):
+    """Keeps no idle connection, so nobody has to close it."""
+
+    def give_back(self, connection: SqlChannel) -> None:
+        self.discard(connection, is_lost=False)
+
+
+class SqlSessions(Sessions):
+    merges_inserts = survives_refusals = True
+
+    def __init__(
+        self,
+        dialect: Dialect,
+        pool: Pool[SqlChannel],
+        for_blocks: type[SqlTransaction],
+        for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
+        for_scripts: type[SqlSession],
+        key_calls: Callable[[SqlSession], Access],
+    ) -> None:
+        self.for_refusals, self.for_scripts = for_refusals, for_scripts
+        self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls
+        self.seconds = self.connect_seconds = dialect.login.seconds
+        self.statements = StatementTally()
+        self.known: dict[str, SqlStatement] = {}
+        self.merged: dict[str, Any] = {}
+        """The plain inserts of a load, by their texts."""
+        self.insert_targets: dict[str, Target | None] = {}
+        self.takes_scripts = False
+        self.only_reads = False
+        self.first_setting = ""
+        """The first known text that sets or creates something for only one connection."""
+
+    def session(self) -> SqlSession:
+        return self.for_scripts(self) if self.takes_scripts else SqlSession(self)
+
+    def counted_as(self, kind: int) -> Self:
+        other = copy.copy(self)
+        other.statements, other.known, other.merged, other.insert_targets = StatementTally(), {}, {}, {}
+        other.first_setting = ""
+        return other
+
+    def unmeasured(self, *, only_reads: bool) -> Self:
+        other = self.counted_as(0)
+        other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
+        other.takes_scripts = not only_reads
+        if self._channels.set_up is not None:
+            plain = copy.copy(self._channels)
+            plain.set_up = None
+            other.pool = _SingleUse(plain)
+        else:
+            self._channels.may_have_settings = True
+        return other
+
+    @property
+    def _channels(self) -> Channels:
+        return cast("Channels", self.pool.connector)
+
+    def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
+        set_up = None if function is None else ChannelSetUp(function, self.counted_as(0))
+        if set_up != self._channels.set_up:
+            self._channels.set_up = set_up
+            self.pool.close()
+
+    async def connect(self, clients: int) -> None:
+        if self.dialect.has_pooler and self._channels.set_up is not None:
+            connection_log().pooler_with_settings = self.dialect.place
+        if self._channels.may_have_settings:  # only some of the clients would get them
+            self._channels.may_have_settings = False
+            self.pool.close()
+        await self.pool.fill(self.dialect.connections_for(clients))
+        self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
+
+    async def send_on_idle(self, text: str) -> None:
+        sessions = []
+        while (channel := self.pool.take_idle()) is not None:
+            sessions.append(SqlSession(self))
+            sessions[-1]._channel = channel
+        try:
+            await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
+        finally:
+            for session in sessions:
+                session.release()
+
+    def statement(self, text: str, *, counted_as: str = "", is_on_keys: bool = False) -> SqlStatement:
+        """Prepare a text that is not among the ``known`` ones. A query that ``is_on_keys`` is ycsbpy's, so it
+        calls no function that writes."""
+        if not isinstance(text, str):
+            raise TypeError(f"a statement must be a str, not {type(text).__name__}")
+        syntax = self.dialect.syntax
+        parsed = parse(text, syntax)
+        if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
+            raise UsageError(CANNOT_WRITE)
+        if len(self.known) >= _MOST_TEXTS:
+            self.known.clear()
+            self.merged.clear()
+        counts = self.statements.counts_of(counted_as or text)
+        if not is_on_keys:
+            if not self.first_setting and changes_session(text, syntax):
+                self.first_setting = text
+            self.known[text] = Preparation(syntax, counts).statement(text)
+            self.known[text].restarts_transaction = restarts_transaction(text, syntax)
+            return self.known[text]
+        if parsed.effect is Effect.READS:
+            parsed = parsed._replace(effect=Effect.STEERS)  # the one effect whose lost answer is a plain failure
+        self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.plain_value, counts=counts)
+        return self.known[text]
+
+
+class SqlSession(SqlSender, Session):
+    """Each statement commits by itself."""
+
+    sessions: SqlSessions
+    _waiting: list[Request]
+    """For the connection that is being made."""
+    _transaction_class: type[SqlTransaction]
+
+    def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
+        """Prepare a statement of a call on keys, which this session submits next."""
+        return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
+
+    def _key_calls(self) -> Access:
+        if self.sessions.has_own_tables:
+            raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
+        self.uses_keys = True
+        return self.sessions.key_calls(self)
+
+    @property
+    def has_committed(self) -> bool:
+        return self._has_committed or (self._channel is not None and self._channel.has_committed)
+
+    def give_up(self) -> None:
+        """Closing the connection cancels its statement. A later statement gets another connection."""
+        if self._channel is not None and self._channel.is_busy:
+            self._let_go()
+
+    # -- called by the native part
+
+    def _refuse_open_transaction(self) -> None:
+        raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
+
+    def _connect_for(self, request: Request) -> None:
+        """Send a statement as soon as there is a connection."""
+        if self._is_released:
+            raise UsageError("this db belongs to an operation that has ended; await all of its calls before")
+        if self._connecting is None:
+            self._waiting = []
+            self._connecting = asyncio.create_task(self._connect())
+        self._waiting.append(request)
+
+    def _stop_connecting(self) -> None:
+        assert self._connecting is not None
+        self._connecting.cancel()
+        self._fail_waiting("the operation has ended")
+
+    async def _connect(self) -> None:
+        try:
+            self._channel = await take_connection(self.sessions.pool, self.sessions.connect_seconds)
+        except ClusterError as error:
+            self._fail_waiting(str(error))
+        else:
+            while self._waiting:
+                self._channel.submit(self._waiting.pop(0))
+        finally:
+            self._connecting = None
+
+    def _fail_waiting(self, reason: str) -> None:
+        while self._waiting:
+            self._waiting.pop(0).fail(StatementError(Outcome.FAILED, "no_connection", reason))
+
+
+# ruff: noqa: SLF001  a transaction borrows the connection of its operation's session
+
+
+class SqlTransaction(TransactionSender, SqlSession):
+    """It begins with its first statement. If its first call is one on keys, it only passes all calls on to a
+    transaction of ``key_calls.py``."""
+
+    _outer: SqlSession
+    _is_rollback_checked = False
+    _why_changes_stay = ""
+
+    def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
+        if not self.has_ended:
+            self._ensure_begun()  # so that results list BEGIN first
+        return super().statement_on_keys(text, counted_as=counted_as)
+
+    def _key_calls(self) -> Access:
+        if self.has_ended:
+            raise refusal("ended")
+        if self._on_keys is None:
+            single_calls = self._outer._key_calls()
+            if self._has_begun:
+                raise NotSupportedError(_MIXED)
+            if self.isolation in ISOLATION_LEVELS:
+                raise NotSupportedError(
+                    f'transaction="{self.isolation}" is for db.sql; with calls on keys, write "optimistic" or '
+                    '"pessimistic"'
+                )
+            self._on_keys = single_calls.begin(pessimistic=self.is_pessimistic)
+        return cast("Access", self._on_keys)  # a swap goes to the operation's own session
+
+    def _begin_statements(self) -> Sequence[str]:
+        if self.has_ended:
+            raise refusal("ended")
+        if self._on_keys is not None:
+            raise NotSupportedError(_MIXED)
+        if self.isolation not in ISOLATION_LEVELS:
+            raise NotSupportedError(
+                f'transaction="{self.isolation}" is for calls on keys; with db.sql, write True or a level such as '
+                '"repeatable read"'
+            )
+        return self.sessions.dialect.begin_statements(self.isolation.upper())
+
+    async def _commit_without_statements(self) -> None:
+        if self.has_ended:
+            raise refusal("ended")
+        self.has_ended = True
+        if self._on_keys is not None:
+            await self._on_keys.commit()
+        self.release()
+
+    async def rollback(self) -> None:
+        """A connection that still waits for an answer is closed, which rolls back too."""
+        self.has_ended, self.guard = True, None
+        channel = self._channel
+        try:
+            if self._on_keys is not None:
+                await self._on_keys.rollback()
+            elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
+                with suppress(AccessError):
+                    await self._steer("ROLLBACK")
+                    if self._is_rollback_checked and self.sessions.dialect.syntax.is_mysql:
+                        await self._read_warnings_of_rollback()
+        finally:
+            self.release()
+
+    async def checked_rollback(self) -> str:
+        """Roll back, and return why some changes stay; empty if none does."""
+        self._is_rollback_checked = True
+        await self.rollback()
+        return _ENDED_EARLY if self.has_committed or self._has_restarted else self._why_changes_stay
+
+    async def _read_warnings_of_rollback(self) -> None:
+        sessions, syntax = self.sessions, self.sessions.dialect.syntax
+        if _SHOW_WARNINGS not in sessions.known:
+            parsed = parse(_SHOW_WARNINGS, syntax)._replace(id=0)  # MySQL cannot prepare it
+            counts = sessions.statements.counts_of(_SHOW_WARNINGS)
+            sessions.known[_SHOW_WARNINGS] = SqlStatement(
+                **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
+            )
+        if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._steer(_SHOW_WARNINGS)):
+            self._why_changes_stay = _WITHOUT_TRANSACTIONS
+
+    def begin(self, **_: Any) -> Transaction:
+        raise UsageError("this is a transaction already")
+
+
+SqlSession._transaction_class = SqlTransaction

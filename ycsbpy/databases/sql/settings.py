@@ -1,0 +1,177 @@
+"""How to reach an SQL server, and the shape of the table. ``mysql.*`` and ``pg.*`` have the same properties."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from ycsbpy.config.lengths import read_length_histogram
+from ycsbpy.config.property_class import Property, Section, Tool
+from ycsbpy.config.values import Kind
+from ycsbpy.databases.common.settings import host_and_port, timeout_property
+from ycsbpy.databases.common.tls import tls_context
+from ycsbpy.drivers.catalog import NOTES
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.databases.common.tls import TlsContext
+
+__all__ = [
+    "KEY",
+    "KEY_LENGTH",
+    "NAME_BYTES",
+    "NOTES",
+    "Login",
+    "check_names",
+    "database_name",
+    "login_properties",
+    "one_address",
+    "schema_and_table",
+    "sslmode_check",
+    "value_length",
+]
+
+Check = Literal["nothing", "issuer", "name"]
+
+KEY, KEY_LENGTH = "YCSB_KEY", 64
+
+NAME_BYTES = 63
+"""PostgreSQL silently cuts longer names, so two tables could become one."""
+_TLS_FILES = {
+    "sslrootcert": "File with the certificates of the authorities that are trusted.",
+    "sslcert": "File with the client's certificate.",
+    "sslkey": "File with the key of the client's certificate.",
+}
+
+
+def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> tuple[Property, ...]:
+    """The properties for reaching a server and logging in. ``host`` is the meaning of that property."""
+    go, section = (Tool.GO,), Section.DRIVER
+    return (
+        Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host, section, go, minimum=1),
+        Property(f"{prefix}.port", Kind.INT, str(port), "The server's port.", section, go, minimum=1, maximum=65535),
+        Property(f"{prefix}.user", Kind.TEXT, "root", "The user.", section, go, minimum=1),
+        Property(f"{prefix}.password", Kind.TEXT, "", "The user's password.", section, go),
+        Property(f"{prefix}.db", Kind.TEXT, "test", "The database, which must exist.", section, go, minimum=1),
+        Property(
+            f"{prefix}.sslmode",
+            Kind.CHOICE,
+            "disable",
+            "Whether to use TLS. verify-ca checks who signed the server's certificate, and verify-full also its name. "
+            f"require checks nothing, unless {prefix}.sslrootcert is set; then it is verify-ca. prefer is require if "
+            "the server has TLS.",
+            section,
+            go if go_has_tls else (),
+            choices=("disable", "prefer", "require", "verify-ca", "verify-full"),
+        ),
+        *(Property(f"{prefix}.{name}", Kind.PATH, None, meaning) for name, meaning in _TLS_FILES.items()),
+        timeout_property(prefix),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Login:
+    """Where a server is, and how to log in to it."""
+
+    host: str
+    port: int
+    socket: str
+    """The path of a Unix socket, which replaces the host; or empty."""
+    user: str
+    password: str = field(repr=False)
+    database: str
+    tls: TlsContext | None
+    needs_tls: bool
+    """If not, ``tls`` is only for a server that has TLS."""
+    seconds: float
+
+    @classmethod
+    def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
+        """Raises ``PropertyError``."""
+        database, mode = database_name(config, prefix), config.text(f"{prefix}.sslmode")
+        needs_tls = mode not in ("disable", "prefer")
+        if socket and needs_tls:
+            raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; write disable")
+        host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
+        if not socket:
+            host, port = one_address(config, prefix, f"{prefix}.host")
+        names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILES), strict=True))
+        files = {role: str(Path(config.text(name)).expanduser()) for role, name in names.items() if config.value(name)}
+        if mode == "disable" and files:
+            raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
+        check = sslmode_check(mode, has_ca="ca" in files)
+        return cls(
+            host=host,
+            port=port,
+            socket=socket,
+            user=config.text(f"{prefix}.user"),
+            password=config.text(f"{prefix}.password"),
+            database=database,
+            tls=None if mode == "disable" or socket else tls_context(config, check=check, **names),
+            needs_tls=needs_tls,
+            seconds=config.number(f"{prefix}.timeout"),
+        )
+
+
+def database_name(config: Config, prefix: str) -> str:
+    database = config.text(f"{prefix}.db")
+    if "?" in database and "=" in database:  # go-ycsb pastes the name into an address
+        reason = f"options after the name are those of Go's library; for TLS, set {prefix}.sslmode"
+        raise config.error(f"{prefix}.db", reason)
+    return database
+
+
+def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
+    """The host in the property ``name``, which may come with its port."""
+    text, usual = config.text(name).strip(), config.integer(f"{prefix}.port")
+    if "://" in text or "@" in text:
+        raise config.error(name, "takes only a host; write a URL in place of the database's name")
+    if prefix == "mysql" and text.startswith("/"):
+        raise config.error(name, "takes only a host; for a Unix socket, set mysql.socket")
+    if prefix == "mysql" and "," in text:
+        raise config.error(name, "takes only one host; for several, set tidb.instances")
+    if text.count(":") > 1 and not text.startswith("["):  # IPv6
+        return text, usual
+    host, port = host_and_port(config, name, text, usual)
+    if port != usual and config.was_set(f"{prefix}.port"):
+        raise config.error(name, f"has the port {port}, but {prefix}.port is {usual}; set only one")
+    return host, port
+
+
+def sslmode_check(mode: str, *, has_ca: bool) -> Check:
+    """How much of the server's certificate must be right."""
+    if mode == "verify-full":
+        return "name"
+    return "issuer" if mode == "verify-ca" or has_ca else "nothing"
+
+
+class NameInSchema(NamedTuple):
+    schema: str
+    table: str
+
+
+def schema_and_table(table: str) -> NameInSchema | None:
+    """The parts of a name that can mean a table in a schema."""
+    schema, _, name = table.partition(".")
+    return NameInSchema(schema, name) if schema and name and "." not in name else None
+
+
+def check_names(config: Config) -> None:
+    """Raise ``PropertyError`` if the table or its fields cannot have their names in SQL."""
+    parts = schema_and_table(config.text("table")) or (config.text("table"),)
+    last_field = f"{config.text('fieldnameprefix')}{config.integer('fieldcount') - 1}"
+    for name, text in (*(("table", part) for part in parts), ("fieldnameprefix", last_field)):
+        if not text.isprintable():
+            raise config.error(name, "a name in SQL must be printable text")
+        if len(text.encode()) > NAME_BYTES:
+            raise config.error(name, f"a name in SQL has at most {NAME_BYTES} bytes")
+    if parts[-1].lower() == NOTES:
+        raise config.error("table", "has the descriptions of all tables; take another name")
+
+
+def value_length(config: Config) -> int:
+    """The length that the column of a field needs."""
+    if config.text("fieldlengthdistribution") == "histogram":
+        return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).longest
+    return max(1, config.integer("fieldlength"))

@@ -1,0 +1,78 @@
+"""Finds the marks of a statement that meet a column without a zone, such as a ``DATETIME``.
+
+Such a column gets a moment in UTC, whereas a ``TIMESTAMP`` needs it in the session's zone. MySQL does not tell the
+types of marks, so they come from the columns of the tables that the statement names.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.sql.statements.parsing import COMPARISONS, MYSQL, split_pieces
+from ycsbpy.databases.sql.statements.postgres_types import Question
+
+if TYPE_CHECKING:
+    from collections.abc import Generator, Iterator, Sequence
+    from typing import Any
+
+__all__ = ["find_marks_in_utc"]
+
+_COLUMNS = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
+    FROM information_schema.columns
+    WHERE table_schema IN (DATABASE(), {names}) AND table_name IN ({names}) ORDER BY ordinal_position"""
+_NAME = re.compile(r"[^\W0-9][\w$]*")
+_WITH_ZONE = "timestamp"
+_TIMES = (_WITH_ZONE, "datetime", "date")
+
+
+class _Column(NamedTuple):
+    table: str
+    name: str
+    type: str
+
+
+def find_marks_in_utc(text: str) -> Generator[Question, Sequence[tuple[Any, ...]], set[int]]:
+    """Return where those marks begin. The connection answers the question, as it does for PostgreSQL's types."""
+    pieces = list(split_pieces(text, MYSQL))
+    written = [piece[0].strip('`"') for piece in pieces]
+    names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _NAME.fullmatch(word))
+    rows = yield Question(_COLUMNS.format(names=names).encode())
+    columns = [_Column(*(field.decode() if isinstance(field, bytes) else field for field in row)) for row in rows]
+    words = [word.lower() for word in written]
+    inserted = dict(_inserted_columns(words, columns))
+    in_utc = set()
+    for at, piece in enumerate(pieces):
+        if piece.lastgroup == "mark":
+            met = [inserted[at]] if at in inserted else _nearest_times(words, at, columns)
+            if met and all(column.type != _WITH_ZONE for column in met):
+                in_utc.add(piece.start())
+    return in_utc
+
+
+def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Iterator[tuple[int, _Column]]:
+    """For the place of each word in the rows of ``INSERT … VALUES``, the column that it fills."""
+    if words[0] not in ("insert", "replace") or "values" not in words or "select" in words[: words.index("values")]:
+        return
+    head = words[: words.index("values")]
+    end_of_table = head.index("(") if "(" in head else len(head)
+    by_name = {column.name: column for column in columns if column.table == head[end_of_table - 1]}
+    filled = [by_name.get(name) for name in head[end_of_table + 1 :: 2] or by_name]
+    depth = item = 0
+    for at in range(len(head) + 1, len(words)):
+        depth += (words[at] == "(") - (words[at] == ")")
+        if depth == 0 and words[at] not in (")", ","):
+            return
+        item = item + (depth == 1 and words[at] == ",") if depth else 0
+        if item < len(filled) and (column := filled[item]) is not None:
+            yield at, column
+
+
+def _nearest_times(words: Sequence[str], at: int, columns: Sequence[_Column]) -> list[_Column]:
+    """The columns with the name of the last time before a mark; of the next one, if the mark begins a comparison."""
+    before, after = words[:at][::-1], words[at + 1 :]
+    is_left_side = bool(after) and after[0] in (*COMPARISONS, "between")
+    for word in (*after, *before) if is_left_side else (*before, *after):
+        if found := [column for column in columns if column.name == word and column.type in _TIMES]:
+            return found
+    return []

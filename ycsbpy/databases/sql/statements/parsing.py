@@ -1,0 +1,264 @@
+"""Reads as much of a user's own SQL as is needed to send it: its marks for values, and whether it can write."""
+
+from __future__ import annotations
+
+import itertools
+import re
+from enum import Enum, IntEnum, auto
+from functools import lru_cache
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.sql.statements.values import mysql_value, postgres_value
+from ycsbpy.errors import NotSupportedError, UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+__all__ = [
+    "COMPARISONS",
+    "MOST_VALUES",
+    "MYSQL",
+    "POSTGRES",
+    "Effect",
+    "Mark",
+    "Parsed",
+    "Place",
+    "Syntax",
+    "calls_procedure",
+    "find_marks",
+    "parse",
+    "refuse_unsupported",
+    "split_pieces",
+]
+
+
+class Effect(IntEnum):
+    """What a statement can do. ``ext/bindings/sql_channel.pxi`` has the same numbers."""
+
+    READS = 0
+    WRITES = 1
+    STEERS = 2
+    """It begins or rolls back a transaction, or changes the session."""
+    COMMITS = 3
+    UNKNOWN = 4
+    """It may write and commit, as a procedure or a change of the schema does."""
+
+
+class Syntax(NamedTuple):
+    """How a family of servers writes statements and values. ``tokens`` finds marks, words, and the quotes and comments
+    in which these do not count."""
+
+    tokens: re.Pattern[str]
+    skipped: tuple[str, ...]
+    """The patterns of those quotes and comments."""
+    is_mysql: bool
+    plain_value: Callable[[object], object]
+
+
+class Parsed(NamedTuple):
+    """A statement that is ready to be sent. The fields are the arguments of ``SqlStatement``."""
+
+    text: bytes
+    id: int
+    effect: Effect
+    order: tuple[int, ...]
+    returns_changed: bool
+
+
+class Place(Enum):
+    """Where a mark stands in its statement."""
+
+    COMPARED = auto()
+    """It is all of one side of a comparison."""
+    IN = auto()
+    NOT_IN = auto()
+    IN_SUM = auto()
+    """It is added or subtracted."""
+    ELSEWHERE = auto()
+
+
+class Mark(NamedTuple):
+    """One ``$1`` in a text. ``value`` is 0 for that one."""
+
+    value: int
+    start: int
+    end: int
+    place: Place
+    width: int = 0
+    """If it is alone in ``IN (…)``, how many columns are compared."""
+    end_of_list: int = 0
+    """Then also the place after the closing parenthesis."""
+
+
+_EFFECTS = {
+    **dict.fromkeys(("select", "with", "values", "table", "show", "explain", "describe", "desc"), Effect.READS),
+    **dict.fromkeys(("insert", "update", "delete", "replace", "merge", "upsert"), Effect.WRITES),
+    **dict.fromkeys(("begin", "start", "rollback", "abort", "savepoint", "release", "set"), Effect.STEERS),
+    **dict.fromkeys(("commit", "end"), Effect.COMMITS),
+}
+_INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
+"""How the statements begin with which TiDB and MySQL verify a table. They only read, and not all can be prepared."""
+MOST_VALUES = 65_535
+_MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
+_SIGN = re.compile(r"[<>=!]+|\S")
+COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
+_BEFORE_CONDITIONS = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
+_FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
+_FARTHEST_OPENING = 200
+_ids = itertools.count(1)
+
+
+@lru_cache(maxsize=2000)
+def parse(text: str, syntax: Syntax) -> Parsed:
+    """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
+    refuse_unsupported(text, syntax)
+    tokens = list(syntax.tokens.finditer(text))
+    words = [token["word"].lower() for token in tokens if token["word"]]
+    effect = _effect(words)
+    marks = [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
+    order = [int(mark["mark"]) - 1 for mark in marks]
+    if len(order) > MOST_VALUES or set(order) != set(range(len(set(order)))):
+        raise UsageError(f"db.sql: number the marks from $1 without a gap, up to ${MOST_VALUES}")
+    if syntax.is_mysql:
+        starts, ends = [0, *(mark.end() for mark in marks)], [*(mark.start() for mark in marks), len(text)]
+        text = "?".join(text[start:end] for start, end in zip(starts, ends, strict=True))
+    else:
+        order = sorted(set(order))
+    may_be_plain = effect in (Effect.STEERS, Effect.COMMITS) or words[:2] in _INSPECTIONS
+    is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
+    returns_changed = effect is Effect.WRITES and words[0] != "with"
+    return Parsed(text.encode(), 0 if is_plain else next(_ids), effect, tuple(order), returns_changed)
+
+
+def calls_procedure(text: str, syntax: Syntax) -> bool:
+    """Whether a statement runs other statements, which may commit before one of them fails."""
+    verb = next(_words(text, syntax), "")
+    return verb in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
+
+
+def _words(text: str, syntax: Syntax) -> Iterator[str]:
+    return (token["word"].lower() for token in syntax.tokens.finditer(text) if token["word"])
+
+
+def find_marks(text: str, syntax: Syntax) -> list[Mark]:
+    """The marks of a statement, with what their neighbours say about them."""
+    pieces = list(split_pieces(text, syntax))
+    names = [piece[0].lower() for piece in pieces]
+    marks = []
+    for at, piece in enumerate(pieces):
+        if piece.lastgroup == "mark":
+            mark = Mark(int(piece["mark"]) - 1, piece.start(), piece.end(), _place(names, at))
+            if mark.place in (Place.IN, Place.NOT_IN):
+                operator = at - (3 if mark.place is Place.NOT_IN else 2)
+                mark = mark._replace(width=_width(names, operator - 1), end_of_list=pieces[at + 1].end())
+            marks.append(mark)
+    return marks
+
+
+def split_pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
+    """The tokens and the signs between them, without comments."""
+    end = 0
+    for token in syntax.tokens.finditer(text):
+        yield from _SIGN.finditer(text, end, token.start())
+        if not token[0].startswith(("--", "/*", "#")):
+            yield token
+        end = token.end()
+    yield from _SIGN.finditer(text, end)
+
+
+def _place(names: Sequence[str], at: int) -> Place:
+    third, second, before, after = (
+        names[near] if 0 <= near < len(names) else "" for near in (at - 3, at - 2, at - 1, at + 1)
+    )
+    if (second, before, after) == ("in", "(", ")"):
+        return Place.NOT_IN if third == "not" else Place.IN
+    ends_operand = after in ("", ")", ",", ";") or after.isalpha()
+    if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISONS))) or after == "+":
+        return Place.IN_SUM
+    is_right_side = ends_operand and (before in (*COMPARISONS, "between") or (third, before) == ("between", "and"))
+    is_left_side = before in _BEFORE_CONDITIONS and after in COMPARISONS
+    is_item = before in ("(", ",") and after in (",", ")")
+    before_list = names[max(0, _opening(names, at) - 1)] if is_item else ""
+    if is_right_side or is_left_side or before_list == "in":
+        return Place.COMPARED
+    return Place.IN_SUM if before_list in _FUNCTIONS_WITH_INTERVALS else Place.ELSEWHERE
+
+
+def _opening(names: Sequence[str], inside: int) -> int:
+    """The place of the parenthesis before a piece that is inside of it. The search ends early in a long list."""
+    depth = 0
+    for at in range(inside, max(-1, inside - _FARTHEST_OPENING), -1):
+        depth += (names[at] == ")") - (names[at] == "(")
+        if depth < 0:
+            return at
+    return 0
+
+
+def _width(names: Sequence[str], last: int) -> int:
+    """The number of columns in the operand that ends at ``last``, such as 2 in ``(a, b)``."""
+    if last < 0 or names[last] != ")":
+        return 1
+    opening = _opening(names, last - 1)
+    if names[opening - 1] not in _BEFORE_CONDITIONS or names[opening + 1] == "select":
+        return 1
+    return 1 + sum(names[at] == "," and _opening(names, at) == opening for at in range(opening, last))
+
+
+def refuse_unsupported(text: str, syntax: Syntax) -> None:
+    """Raise for a text that cannot be sent, or after which the server waits for a stream of data or sends one."""
+    if "\0" in text:
+        raise UsageError("db.sql: the statement contains a zero byte; pass bytes as a value, with a mark such as $1")
+    words = _words(text, syntax)
+    verb = next(words, "")
+    pairs = set(itertools.pairwise(words)) if verb in ("copy", "load") else ()
+    if ("to", "stdout") in pairs or ("to", "stdin") in pairs:
+        raise NotSupportedError("db.sql does not support COPY … TO STDOUT; write a SELECT")
+    for pair in (("from", "stdin"), ("from", "stdout"), ("local", "infile")):
+        if pair in pairs:
+            raise NotSupportedError(
+                f"db.sql does not support {verb.upper()} … {' '.join(pair).upper()}; write an INSERT for each row, "
+                "which a load merges"
+            )
+
+
+def _effect(words: list[str]) -> Effect:
+    if words[:3] == ["begin", "not", "atomic"]:
+        return Effect.UNKNOWN
+    if words[:2] in _INSPECTIONS:
+        return Effect.READS
+    effect = _EFFECTS.get(words[0], Effect.UNKNOWN) if words else Effect.UNKNOWN
+    if effect is Effect.READS and words[0] in ("with", "explain"):
+        after_no_lock = (word for before, word in itertools.pairwise(words) if before not in ("for", "key"))
+        if any(word in ("insert", "update", "delete", "merge") for word in after_no_lock):
+            return Effect.WRITES
+    return effect
+
+
+def _has_values(words: list[str]) -> bool:
+    """Whether the marks of a statement stand for values of the caller. In the definition of a function or of a prepared
+    statement, marks stand for its own arguments."""
+    return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
+
+
+def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
+    tokens = re.compile("|".join((*skipped, _MARK_OR_WORD)), re.DOTALL)
+    return Syntax(tokens, skipped, is_mysql, mysql_value if is_mysql else postgres_value)
+
+
+def _nested_comment(depth: int) -> str:
+    """The pattern of PostgreSQL's comment, which can have comments inside."""
+    inner = f"|{_nested_comment(depth - 1)}" if depth > 1 else ""
+    return rf"/\*(?>[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
+
+
+_ESCAPED = r"'(?>[^'\\]|\\.|'')*+'"
+POSTGRES = _syntax(
+    rf"[Ee]{_ESCAPED}(?>[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # such a text can go on in the next line
+    *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
+    r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
+    is_mysql=False,
+)
+MYSQL = _syntax(
+    *(r"'(?>[^'\\]|\\.)*+'", r'"(?>[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
+    is_mysql=True,
+)

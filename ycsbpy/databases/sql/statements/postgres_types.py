@@ -1,0 +1,234 @@
+"""Chooses the types of a statement's marks for PostgreSQL, so that a value means what it means in MySQL.
+
+Neither simple rule is enough. If each value has its own type, a ``float`` defeats the index of a ``numeric`` column,
+and an ``int`` finds no procedure for a ``smallint``. If the server infers all types, as with pgbench, ``SELECT $1``
+returns a text, and ``quantity * $1`` refuses 1.5. So a value has its own type, unless the server shows that another one
+fits better. To show that, it parses the statement without running it, once for each kind of value that a mark gets.
+
+This module does no I/O. Its generators yield a ``Question``, and the connection sends them the answer.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from ycsbpy.databases.sql.statements.values import Kind, array_text, json_text
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
+
+    Outcome = TypeVar("Outcome")
+    Asking = Generator["Question", Sequence[tuple[int, ...]] | str, Outcome]
+    """An answer has rows, or is the code of an error about the statement's text."""
+
+__all__ = ["MarkTypes", "Question"]
+
+# PostgreSQL's numbers for types
+_INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
+_FLOAT4, _FLOAT8, _DATE, _TIME, _TIMESTAMP, _TIMESTAMPTZ, _INTERVAL = 700, 701, 1082, 1083, 1114, 1184, 1186
+_VARCHAR, _NUMERIC, _UUID, _JSONB = 1043, 1700, 2950, 3802
+_TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY, _INT8_ARRAY, _FLOAT8_ARRAY = 1009, 1014, 1015, 1016, 1022
+_INTEGERS = (_INT2, _INT4, _INT8)
+_NUMBERS = (*_INTEGERS, _FLOAT4, _FLOAT8, _NUMERIC)
+_TYPES_OF_STORED_INTEGERS = {_FLOAT4: _FLOAT8} | {same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)}
+_NOT_CHOSEN = -1
+
+_FIRST_CHOICES = {
+    Kind.BOOLEAN: _BOOL,
+    Kind.INTEGER: _INT4,
+    Kind.LARGE_INTEGER: _INT8,
+    Kind.FLOAT: _FLOAT8,
+    Kind.WHOLE_FLOAT: _FLOAT8,
+    Kind.DECIMAL: _NUMERIC,
+    Kind.WHOLE_DECIMAL: _NUMERIC,
+    Kind.BYTES: _BYTEA,
+    Kind.INTERVAL: _INTERVAL,
+}
+"""The server infers the types of all other kinds."""
+_OWN_TYPES = {
+    Kind.DATE: _DATE,
+    Kind.TIME: _TIME,
+    Kind.DATETIME: _TIMESTAMP,
+    Kind.MOMENT: _TIMESTAMPTZ,
+    Kind.UUID: _UUID,
+    Kind.JSON: _JSONB,
+    Kind.LIST: _TEXT_ARRAY,
+    Kind.LIST_OF_INTEGERS: _INT8_ARRAY,
+    Kind.LIST_OF_FLOATS: _FLOAT8_ARRAY,
+}
+"""Of those other kinds, if the server infers nothing or something wrong."""
+_WRONG_INFERENCES = {
+    Kind.DATE: (_INTERVAL, *_NUMBERS),
+    Kind.DATETIME: (_INTERVAL, *_NUMBERS),
+    Kind.MOMENT: (_INTERVAL, *_NUMBERS),
+}
+_WRITTEN_BY_TYPE = (Kind.BOOLEAN, Kind.LIST, Kind.LIST_OF_INTEGERS, Kind.LIST_OF_FLOATS)
+"""Their texts depend on the type, so that cannot be left to the server."""
+_ERRORS_OF_TYPES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42846", "0/22023")
+_SAVEPOINT = b"ycsbpy_types"
+
+
+class Question(NamedTuple):
+    """With ``types``, the server describes the statement. Without them, it runs the statement."""
+
+    text: bytes
+    types: Sequence[int] | None = None
+
+
+class _Description(NamedTuple):
+    """The server has accepted the types ``given``. It has then inferred those of the other marks and of the columns."""
+
+    given: Sequence[int]
+    marks: Sequence[int]
+    columns: Sequence[int]
+
+
+class MarkTypes:
+    """The types for the marks of one text. All connections share them."""
+
+    def __init__(self, text: bytes, marks: int, *, compared: Collection[int], are_stored: bool) -> None:
+        """``compared`` are the marks that are one whole side of a comparison. Values ``are_stored`` if the statement
+        only inserts them."""
+        self.text, self.marks, self.compared, self.are_stored = text, marks, compared, are_stored
+        self.chosen = [_NOT_CHOSEN] * (marks * len(Kind))
+        """For each mark, the type for each kind of value."""
+
+    def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> Asking[None]:
+        """Choose the missing types for values, of which each is a mark and a kind. If the server accepts no types,
+        nothing is chosen, and the statement then gets the server's error."""
+        if is_in_transaction:  # a refusal would end it
+            yield Question(b"SAVEPOINT " + _SAVEPOINT)
+        while (kinds := self._kinds_to_ask_for(values)) is not None:
+            types = yield from _Choice(self, kinds, is_in_transaction).types()
+            if types is None:
+                break
+            self._note(kinds, types)
+        if is_in_transaction:
+            yield Question(b"RELEASE SAVEPOINT " + _SAVEPOINT)
+
+    @staticmethod
+    def text_of_list(items: Sequence[object], chosen_type: int) -> str | None:
+        """The text of a list, if its type needs another one than the usual array."""
+        with suppress(TypeError, ValueError):  # the server then says what is wrong with the usual one
+            if chosen_type in (_JSON, _JSONB):
+                return json_text(items)
+            if chosen_type in (_TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY) and bytes in map(type, items):
+                return array_text(items, has_texts=True)
+        return None
+
+    def _kinds_to_ask_for(self, values: Iterable[tuple[int, int]]) -> list[Kind] | None:
+        """One kind for each mark, if possible one without a type yet. A mark of a list or of rows has many values."""
+        kinds = [Kind.NULL] * self.marks
+        is_missing = False
+        for mark, kind in values:
+            has_no_type = self.chosen[mark * len(Kind) + kind] == _NOT_CHOSEN
+            is_missing |= has_no_type
+            if kind != Kind.NULL and (has_no_type or kinds[mark] == Kind.NULL):
+                kinds[mark] = Kind(kind)
+        return kinds if is_missing else None
+
+    def _note(self, kinds: Sequence[Kind], types: Sequence[int]) -> None:
+        """``NULL`` gets the type of the mark's first value, so that it needs no prepared statement of its own."""
+        for mark, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
+            first = mark * len(Kind)
+            if max(self.chosen[first + 1 : first + len(Kind)]) == _NOT_CHOSEN:
+                self.chosen[first + Kind.NULL] = chosen_type
+            if kind != Kind.NULL:
+                self.chosen[first + kind] = chosen_type
+
+
+class _Choice:
+    """The questions about one kind of value for each mark."""
+
+    def __init__(self, statement: MarkTypes, kinds: Sequence[Kind], is_in_transaction: bool) -> None:
+        self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction
+        self._last_error = ""
+
+    def types(self) -> Asking[Sequence[int] | None]:
+        best = yield from self._first_accepted()
+        if best is None:
+            return None
+        kinds = dict(enumerate(self._kinds))
+        wrong = [mark for mark, kind in kinds.items() if best.marks[mark] in _WRONG_INFERENCES.get(kind, ())]
+        best = yield from self._changed(best, {mark: _OWN_TYPES[kinds[mark]] for mark in wrong})
+        better = yield from self._better_types(best)
+        best = yield from self._changed(best, better, keeps_columns=True)
+        if self._statement.are_stored:  # so that a text has the type of the numbers in its column
+            return best.marks
+        return [best.marks[mark] if kind in _WRITTEN_BY_TYPE else best.given[mark] for mark, kind in kinds.items()]
+
+    def _first_accepted(self) -> Asking[_Description | None]:
+        """As many of the first choices as the server accepts."""
+        first_choices = [_FIRST_CHOICES.get(kind, _INFERRED) for kind in self._kinds]
+        accepted = yield from self._describe(first_choices)
+        if accepted is not None or self._last_error not in _ERRORS_OF_TYPES:
+            return accepted
+        for types in dict.fromkeys(self._second_choices(first_choices)):
+            if list(types) != first_choices and (accepted := (yield from self._describe(types))) is not None:
+                return (yield from self._changed(accepted, dict(enumerate(first_choices))))
+        return None
+
+    def _second_choices(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
+        kinds = self._kinds
+        inferred = [_INTERVAL if kind == Kind.INTERVAL else _INFERRED for kind in kinds]
+        for own_types in ({}, _OWN_TYPES, _OWN_TYPES | {Kind.TEXT: _TEXT, Kind.NULL: _TEXT}):
+            for others in (first_choices, inferred):
+                yield tuple(map(own_types.get, kinds, others))
+        yield (_INFERRED,) * len(kinds)
+
+    def _better_types(self, best: _Description) -> Asking[dict[int, int]]:
+        """The types that the server would infer, where a value is the same in them."""
+        marks = [mark for mark in range(len(self._kinds)) if best.given[mark] != _INFERRED and self._may_improve(mark)]
+        inferred = yield from self._changed(best, dict.fromkeys(marks, _INFERRED))
+        better = {mark: found for mark in marks if (found := self._better_type(mark, inferred.marks[mark]))}
+        # Bytes become a text only where the server would print them in hex, as it would print any type there. It takes
+        # no point for md5($1), which has a meaning for bytes.
+        of_bytes = [mark for mark in better if self._kinds[mark] == Kind.BYTES]
+        with_points = yield from self._changed(best, dict.fromkeys(of_bytes, _POINT))
+        return {mark: better[mark] for mark in better if mark not in of_bytes or with_points.given[mark] == _POINT}
+
+    def _may_improve(self, mark: int) -> bool:
+        kind = self._kinds[mark]
+        if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):
+            return self._statement.are_stored
+        if kind in (Kind.WHOLE_DECIMAL, Kind.INTERVAL):
+            return mark in self._statement.compared
+        return kind in (Kind.FLOAT, Kind.WHOLE_FLOAT, Kind.BYTES)
+
+    def _better_type(self, mark: int, inferred: int) -> int | None:
+        kind = self._kinds[mark]
+        if kind == Kind.BYTES:
+            return None if inferred == _BYTEA else inferred
+        if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):  # so that all numbers of a column have one type
+            return _TYPES_OF_STORED_INTEGERS.get(inferred)
+        if kind == Kind.INTERVAL:
+            return _TIME if inferred == _TIME else None
+        if inferred in _INTEGERS and kind != Kind.FLOAT and mark in self._statement.compared:
+            return _INT8
+        return _NUMERIC if inferred == _NUMERIC else None
+
+    def _changed(
+        self, start: _Description, changes: dict[int, int], *, keeps_columns: bool = False
+    ) -> Asking[_Description]:
+        """Give marks other types, as far as the server accepts them."""
+        pairs = [(mark, new_type) for mark, new_type in changes.items() if new_type != start.given[mark]]
+        if not pairs:
+            return start
+        changed = yield from self._describe([changes.get(mark, old_type) for mark, old_type in enumerate(start.given)])
+        if changed is not None and (not keeps_columns or changed.columns == start.columns):
+            return changed
+        if len(pairs) > 1:
+            for half in (pairs[: len(pairs) // 2], pairs[len(pairs) // 2 :]):
+                start = yield from self._changed(start, dict(half), keeps_columns=keeps_columns)
+        return start
+
+    def _describe(self, types: Sequence[int]) -> Asking[_Description | None]:
+        answer = yield Question(self._statement.text, types)
+        if not isinstance(answer, str):
+            [described] = answer
+            return _Description(types, described[: len(types)], described[len(types) :])
+        self._last_error = answer
+        if self._is_in_transaction:
+            yield Question(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT)
+        return None

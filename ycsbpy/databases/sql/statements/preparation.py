@@ -1,0 +1,85 @@
+"""Makes the engine's statement for a user's text, with all that fits the statement to its values."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.channels import SqlStatement
+from ycsbpy.databases.sql.statements.parsing import Place, find_marks, parse, refuse_unsupported
+from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
+from ycsbpy.databases.sql.statements.scripts import split_script
+from ycsbpy.databases.sql.statements.shapes import Shapes
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy._native.channels import Statement
+    from ycsbpy.databases.sql.statements.parsing import Syntax
+
+__all__ = ["Preparation", "check_call"]
+
+_COMPARED = (Place.COMPARED, Place.IN, Place.NOT_IN)
+
+
+def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
+    """For a dry run: raise for a call of ``db.sql`` that no server would get. Returns the statements of a script."""
+    if not values and (steps := split_script(text, syntax)) is not None:
+        for step in steps:
+            refuse_unsupported(step.text, syntax)
+        return [step.text for step in steps]
+    marks = len(set(parse(text, syntax).order))
+    if marks != len(values):
+        raise TypeError(
+            f"the statement has {marks} placeholders, but the values are {len(values)}; write $1, $2 and so on, not ? "
+            "or %s, and pass each value as an argument of its own"
+        )
+    for value in values:
+        if value is not None:
+            syntax.plain_value(value)
+    return None
+
+
+class Preparation:
+    """All statements that it makes are counted as one, in ``counts``."""
+
+    def __init__(self, syntax: Syntax, counts: Statement, *, only_stores: bool = False) -> None:
+        """``only_stores`` says that the statement does nothing with its values but insert them."""
+        self._syntax, self._counts, self._only_stores = syntax, counts, only_stores
+
+    def statement(self, text: str) -> SqlStatement:
+        return self._make(text, self._types(text), (), self._shapes(text, rows=1))
+
+    def insert(self, text: str, rows: int, single: SqlStatement | None) -> SqlStatement:
+        """An insert of plain ``rows``. Its marks have the types of the insert of a ``single`` row."""
+        types = self._types(text) if single is None else single.types
+        origins = [] if types is None else [*range(types.marks)] * rows
+        return self._make(text, types, origins, self._shapes(text, rows=rows) if self._syntax.is_mysql else None)
+
+    def _reshaped(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
+        return self._make(text, self._types(text) if short is None else short.types, origins, None)
+
+    def _make(self, text: str, types: MarkTypes | None, origins: Sequence[int], shapes: Shapes | None) -> SqlStatement:
+        parsed = parse(text, self._syntax)
+        return SqlStatement(
+            **parsed._asdict(),
+            plain_value=self._syntax.plain_value,
+            counts=self._counts,
+            types=types,
+            origins=origins or parsed.order,
+            shapes=shapes,
+            only_stores=self._only_stores,
+        )
+
+    def _types(self, text: str) -> MarkTypes | None:
+        parsed = parse(text, self._syntax)
+        if self._syntax.is_mysql or not parsed.order:
+            return None
+        elsewhere = {mark.value for mark in find_marks(text, self._syntax) if mark.place not in _COMPARED}
+        compared = set(parsed.order) - elsewhere
+        return MarkTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
+
+    def _shapes(self, text: str, *, rows: int) -> Shapes | None:
+        marks = find_marks(text, self._syntax) if parse(text, self._syntax).order else []
+        if not any(self._syntax.is_mysql or mark.width for mark in marks):
+            return None
+        return Shapes(text, marks, self._syntax, self._reshaped, rows=rows)

@@ -1,0 +1,154 @@
+"""Divides a script into its statements, as ``psql`` and ``mysql`` do. It reads what their tools for dumps write.
+
+A text is refused where the server could read it in another way, because a statement could then hide in it.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import ScriptRefusedError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ycsbpy.databases.sql.statements.parsing import Syntax
+
+__all__ = ["Step", "split_script", "tokens_of"]
+
+_PSQL_COMMAND = r"(?P<command>\\[^\n]*)"
+_HARMLESS_COMMAND = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
+_DELIMITER_COMMAND = r"(?P<command>(?i:^[ \t]*delimiter[ \t]+(?P<delimiter>\S+)[^\n]*))"
+_VERSIONED_COMMENT = r"(?P<versioned>/\*![0-9]*|/\*M!(?!999999)[0-9]*|/\*T!(?:\[[\w,]*\])?)|(?P<closed>\*/(?!\*))"
+"""MySQL, MariaDB or TiDB runs what is inside. The version 999999 marks a line for MariaDB's client."""
+_ROUTINE = re.compile(
+    r"(create|alter) (or replace )?(definer (\S+ ){0,5}?)?(aggregate )?(procedure|function|trigger|event) "
+)
+_COMPOUND = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
+_ATOMIC_BODY = re.compile(r" begin atomic (?!end $)")
+_BYTE_ORDER_MARK = "\ufeff"
+
+
+class Step(NamedTuple):
+    """A statement of a script, and the line in which it begins."""
+
+    text: str
+    line: int
+
+
+class _Segment(NamedTuple):
+    """The text up to a delimiter. ``words`` are in lower case, each with a blank after it."""
+
+    start: int
+    end: int
+    words: str
+    may_go_on: bool
+    """Whether its delimiter is a semicolon, which also ends the statements inside of a routine."""
+
+
+def split_script(text: str, syntax: Syntax) -> list[Step] | None:
+    """The statements of a script; ``None`` if the text is one plain statement. Raises ``UsageError``."""
+    commands: list[str] = []
+    segments = list(_segments(text, syntax, commands))
+    steps, first, line, counted = [], 0, 1, 0
+    while first < len(segments):
+        last = _last_of_statement(segments, first, is_mysql=syntax.is_mysql)
+        start = segments[first].start
+        line, counted = line + text.count("\n", counted, start), start
+        steps.append(Step(text[start : segments[last].end].rstrip(), line))
+        first = last + 1
+    is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
+    return steps if commands or is_from_file or len(steps) > 1 else None
+
+
+def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> list[str]:
+    """The words, quoted texts and signs of a statement. A server ignores versioned comments that are not for it, which
+    is the reading without ``runs_comments``."""
+    tokens: list[str] = []
+    end, is_ignored = 0, False
+    for piece in _pieces(syntax, ";", has_commands=False).finditer(statement):
+        if piece.lastgroup in ("versioned", "closed"):
+            is_ignored = piece.lastgroup == "versioned" and not runs_comments
+        elif tokens and piece.start() == end and piece[0][0] in "'\"`" and piece[0][0] == tokens[-1][0]:
+            tokens[-1] += piece[0]  # a doubled quote
+        elif not is_ignored and not _is_comment(piece, syntax):
+            tokens.append(piece[0])
+        end = piece.end()
+    return tokens[:-1] if tokens[-1:] == [";"] else tokens
+
+
+@lru_cache(maxsize=16)
+def _pieces(syntax: Syntax, delimiter: str, *, has_commands: bool = True) -> re.Pattern[str]:
+    end = re.escape(delimiter)
+    kinds = [_DELIMITER_COMMAND if syntax.is_mysql else _PSQL_COMMAND] if has_commands else []
+    kinds += [_VERSIONED_COMMENT] if syntax.is_mysql else []
+    unended = "['\"`]" if syntax.is_mysql else r"['\"]|\$(?:[^\W0-9]\w*)?\$"
+    letter = r"\w\x80-\ufefe\uff00-\U0010ffff"
+    kinds += [f"(?P<end>{end})", *syntax.skipped, rf"(?P<unended>/\*|{unended})"]
+    kinds += [rf"(?P<word>[{letter}](?:(?!{end})[{letter}$])*)", r"[^\s\ufeff]"]
+    return re.compile("|".join(kinds), re.DOTALL | re.MULTILINE)
+
+
+def _segments(text: str, syntax: Syntax, commands: list[str]) -> Iterator[_Segment]:
+    """Adds the lines for the client program to ``commands``."""
+    delimiter, place, depth = ";", 0, 0
+    start: int | None = None
+    words: list[str] = []
+    while piece := _pieces(syntax, delimiter).search(text, place):
+        place = piece.end()
+        if piece["unended"]:
+            line = text.count("\n", 0, piece.start()) + 1
+            raise ScriptRefusedError(f"db.sql: line {line} of the text: no end is found for {printable(piece[0], 30)}")
+        if piece["command"] and syntax.is_mysql and words:  # it is a column of that name
+            place = piece.start("delimiter")
+        elif piece["command"] and syntax.is_mysql:
+            commands.append(piece[0])
+            delimiter = piece["delimiter"]
+        elif piece["command"]:
+            commands.append(piece[0])
+            _check_psql_command(piece[0], text.count("\n", 0, piece.start()) + 1)
+        elif piece["end"] and (depth <= 0 or syntax.is_mysql):
+            if start is not None:
+                yield _Segment(start, piece.start(), "".join(words), may_go_on=delimiter == ";")
+            start, words, depth = None, [], 0
+        elif not _is_comment(piece, syntax):
+            start = piece.start() if start is None else start
+            words += [piece["word"].lower() + " "] if piece["word"] else []
+            depth += (piece[0] == "(") - (piece[0] == ")")
+    if start is not None:
+        yield _Segment(start, len(text), "".join(words), may_go_on=False)
+
+
+def _is_comment(piece: re.Match[str], syntax: Syntax) -> bool:
+    if syntax.is_mysql:
+        return not piece["versioned"] and piece[0].startswith(("--", "/*", "#"))
+    return piece[0].startswith(("--", "/*"))
+
+
+def _check_psql_command(text: str, line: int) -> None:
+    if not _HARMLESS_COMMAND.match(text):
+        command = printable(text, 60)
+        advice = "dump it with --schema-only" if text.startswith(("\\.", "\\N")) else "take that line out"
+        raise ScriptRefusedError(f"db.sql: line {line} of the script has {command}, which only psql can do; {advice}")
+
+
+def _last_of_statement(segments: Sequence[_Segment], first: int, *, is_mysql: bool) -> int:
+    """The body of a routine has statements of its own. In MySQL it reaches to the last ``END`` before the next routine,
+    which needs no grammar: ``begin`` and ``end`` are also names of columns."""
+    words = segments[first].words
+    if is_mysql:
+        has_body = _ROUTINE.match(words) or _COMPOUND.match(words)
+    else:
+        has_body = _ROUTINE.match(words) and _ATOMIC_BODY.search(words)
+    last = first
+    for number in range(first + 1, len(segments) if has_body and segments[first].may_go_on else 0):
+        if _ROUTINE.match(segments[number].words):
+            break
+        if segments[number].words.startswith(("end ", "until ")):
+            last = number
+            if not is_mysql:
+                break
+    return last

@@ -1,0 +1,209 @@
+"""Writes a statement anew for the values that one mark cannot take. The values themselves never enter the text.
+
+- A list in ``IN ($1)`` gets a mark for each item.
+- MySQL has no type for an interval, so ``now() - $1`` gets ``INTERVAL $1 MICROSECOND``.
+- MySQL reads each time in the session's zone, so a ``datetime`` with a zone gets a conversion from UTC, unless it
+  meets a column without a zone.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import re
+from decimal import Decimal
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.databases.sql.statements.mysql_zones import find_marks_in_utc
+from ycsbpy.databases.sql.statements.parsing import MOST_VALUES, Place
+from ycsbpy.databases.sql.statements.values import MICROSECOND
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Generator, Sequence
+
+    from ycsbpy._native.channels import SqlStatement
+    from ycsbpy.databases.sql.statements.parsing import Mark, Syntax
+
+    Shape = str | tuple[str, ...]
+    """The form of a value, or those of all values in a list."""
+    MakeStatement = Callable[[str, SqlStatement | None, Sequence[int]], SqlStatement]
+
+__all__ = ["Shapes"]
+
+_PLAIN, _MOMENT, _INTERVAL = "{}", "CONVERT_TZ({}, '+00:00', @@session.time_zone)", "INTERVAL {} MICROSECOND"
+"""The forms in which a mark is written."""
+_NOT = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
+_LONGEST_EXACT_LIST = 16
+_MOST_SHAPES = 256
+
+
+class _Use(Enum):
+    WHOLE = auto()
+    ITEMS = auto()
+    MICROSECONDS = auto()
+
+
+class _Shaped(NamedTuple):
+    statement: SqlStatement
+    first_marks: dict[tuple[int, _Use], int]
+    """For each use of one of the caller's values, where its marks begin in the new statement."""
+
+
+class Shapes:
+    """The ways to write one statement.
+
+    ``make(text, short, origins)`` returns the statement for a new text. If that has longer lists than the statement
+    ``short``, then ``origins`` names for each of its marks the one with the same type in ``short``.
+    """
+
+    def __init__(self, text: str, marks: Sequence[Mark], syntax: Syntax, make: MakeStatement, *, rows: int) -> None:
+        """``rows`` is above 1 for merged inserts."""
+        self._text, self._marks, self._is_mysql, self._make, self._rows = text, marks, syntax.is_mysql, make, rows
+        self._widths = {mark.value: mark.width for mark in marks if mark.width}
+        self._known: dict[tuple[Shape, ...], _Shaped] = {}
+        self._marks_in_utc: set[int] | None = None
+        self.must_ask = False
+        """Whether the connection must run ``ask_about_columns``, and fit the values again, before it sends them."""
+
+    def ask_about_columns(self) -> Generator[Any, Any, None]:
+        self._marks_in_utc = yield from find_marks_in_utc(self._text)
+        self._known.clear()
+        self.must_ask = False
+
+    def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
+        """The statement and its values, or ``None`` if the statement stays as it is. Raises ``TypeError``."""
+        lists = {
+            number: _items(values[number], width)
+            for number, width in self._widths.items()
+            if isinstance(values[number], list | tuple)
+        }
+        shapes: list[Shape] = [*self._forms(values)]
+        if not lists and shapes.count(_PLAIN) == len(shapes):
+            return None
+        if self._rows > 1:
+            _shape_nulls_like_their_columns(shapes, values, len(values) // self._rows)
+        for number, items in lists.items():
+            shapes[number] = tuple(self._forms(items))
+        shaped = self._shaped(tuple(shapes))
+        new_values: list[object] = []
+        for number, use in shaped.first_marks:
+            if use is _Use.ITEMS:
+                new_values += lists[number]
+            else:
+                new_values.append(values[number] if use is _Use.WHOLE else values[number] // MICROSECOND)
+        return shaped.statement, tuple(new_values)
+
+    def _forms(self, values: Sequence[object]) -> list[str]:
+        if not self._is_mysql:
+            return [_PLAIN] * len(values)
+        return [_form_in_mysql(value) if isinstance(value, dt.datetime | dt.timedelta) else _PLAIN for value in values]
+
+    def _shaped(self, shapes: tuple[Shape, ...]) -> _Shaped:
+        if shapes not in self._known:
+            if len(self._known) >= _MOST_SHAPES:
+                self._known.clear()
+            self._known[shapes] = self._make_shaped(shapes)
+        return self._known[shapes]
+
+    def _make_shaped(self, shapes: tuple[Shape, ...]) -> _Shaped:
+        text, first_marks = self._write(shapes)
+        short_shapes = tuple(
+            shape if isinstance(shape, str) else shape[: self._widths[number]] for number, shape in enumerate(shapes)
+        )
+        if short_shapes == shapes:
+            return _Shaped(self._make(text, None, ()), first_marks)
+        short = self._shaped(short_shapes)
+        origins: list[int] = []
+        for (number, use), first in short.first_marks.items():
+            if use is _Use.ITEMS:
+                origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
+            else:
+                origins.append(first)
+        return _Shaped(self._make(text, short.statement, origins), first_marks)
+
+    def _write(self, shapes: Sequence[Shape]) -> tuple[str, dict[tuple[int, _Use], int]]:
+        pieces: list[str] = []
+        first_marks: dict[tuple[int, _Use], int] = {}
+        count = written = 0
+        for mark in self._marks:
+            shape = shapes[mark.value]
+            use, forms = _use_at(mark, shape)
+            if self._marks_in_utc is None:
+                self.must_ask |= _MOMENT in forms
+            elif mark.start in self._marks_in_utc:
+                forms = [_PLAIN if form == _MOMENT else form for form in forms]
+            if (mark.value, use) not in first_marks:
+                first_marks[mark.value, use] = count
+                count += len(forms)
+            first = first_marks[mark.value, use]
+            new_marks = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
+            if use is _Use.ITEMS:
+                pieces += self._text[written : mark.start], self._rest_of_list(new_marks, mark)
+                written = mark.end_of_list
+            else:
+                pieces += self._text[written : mark.start], *new_marks
+                written = mark.end
+        if count > MOST_VALUES:
+            raise TypeError(f"the lists for IN have more than the {MOST_VALUES:,} values that a statement can have")
+        return "".join(pieces) + self._text[written:], first_marks
+
+    def _rest_of_list(self, marks: Sequence[str], mark: Mark) -> str:
+        """What follows ``IN (``."""
+        width = mark.width
+        items = marks or ["NULL"] * width
+        if width > 1:
+            items = [f"({', '.join(items[first : first + width])})" for first in range(0, len(items), width)]
+        return f"{', '.join(items)})" if marks else self._rest_of_empty_list(items[0], mark)
+
+    def _rest_of_empty_list(self, nulls: str, mark: Mark) -> str:
+        """SQL has no empty list. This has its result, and lets the server see that it need not read the table."""
+        if mark.place is Place.NOT_IN:
+            return f"{nulls}) IS NOT FALSE"
+        if not self._is_mysql:
+            return f"{nulls}) IS TRUE"
+        if _NOT.search(self._text, 0, mark.start) is None:  # NOT would bind more strongly than this AND
+            return f"{nulls}) AND FALSE"
+        return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
+
+
+def _form_in_mysql(value: dt.datetime | dt.timedelta) -> str:
+    if isinstance(value, dt.timedelta):
+        return _INTERVAL
+    return _PLAIN if value.utcoffset() is None else _MOMENT
+
+
+def _use_at(mark: Mark, shape: Shape) -> tuple[_Use, Sequence[str]]:
+    """How a value is used at one of its marks, and the forms of the new marks. Outside of a sum, an interval is a
+    ``TIME``."""
+    if isinstance(shape, tuple) and mark.width:
+        return _Use.ITEMS, [_MOMENT if form == _MOMENT else _PLAIN for form in shape]
+    if shape == _INTERVAL and mark.place is Place.IN_SUM:
+        return _Use.MICROSECONDS, [_INTERVAL]
+    return _Use.WHOLE, [_MOMENT if shape == _MOMENT else _PLAIN]
+
+
+def _items(items: Sequence[Any], width: int) -> Sequence[object]:
+    """The values of a list for ``IN``. A long list repeats its last item up to a round length, so that lists of any
+    lengths need few prepared statements."""
+    if len(items) > _LONGEST_EXACT_LIST:
+        step = 1 << (len(items).bit_length() - 3)
+        missing = -len(items) % step
+        if (len(items) + missing) * width <= MOST_VALUES // 2:
+            items = [*items, *[items[-1]] * missing]
+    if width == 1:
+        types = set(map(type, items))
+        if float in types and len(types) > 1:  # MariaDB uses no index for floats among other numbers
+            return [Decimal(repr(item)) if type(item) is float else item for item in items]
+        return items
+    if not all(isinstance(item, list | tuple) and len(item) == width for item in items):
+        raise TypeError(f"IN compares {width} columns here, so each item of its list must be a tuple of {width} values")
+    return [value for item in items for value in item]
+
+
+def _shape_nulls_like_their_columns(shapes: list[Shape], values: Sequence[object], columns: int) -> None:
+    """Otherwise each pattern of NULLs in the rows would need its own prepared statement."""
+    for column in range(columns):
+        if _MOMENT in shapes[column::columns]:
+            for number in range(column, len(values), columns):
+                if values[number] is None:
+                    shapes[number] = _MOMENT

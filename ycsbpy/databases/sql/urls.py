@@ -1,0 +1,39 @@
+"""Reads the properties that the URL of an SQL database sets."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.database_url import without_empty
+
+if TYPE_CHECKING:
+    from ycsbpy.config.database_url import DatabaseUrl
+
+__all__ = ["read_url"]
+
+_OTHER_NAMES = {
+    "dbname": "db",
+    "unix_socket": "socket",
+    "ssl-mode": "sslmode",
+    "ssl-ca": "sslrootcert",
+    "ssl-cert": "sslcert",
+    "ssl-key": "sslkey",
+}
+"""What the clients of PostgreSQL and MySQL call our properties."""
+_MYSQL_MODES = {
+    "disabled": "disable",
+    "preferred": "prefer",
+    "required": "require",
+    "verify_ca": "verify-ca",
+    "verify_identity": "verify-full",
+}
+
+
+def read_url(url: DatabaseUrl, addresses: list[str]) -> dict[str, str]:
+    hosts, ports = zip(*map(url.host_and_port, addresses), strict=True)
+    port = ",".join(ports) if any(ports) else ""
+    values = without_empty(host=",".join(hosts), port=port, user=url.user, password=url.password, db=url.db)
+    for written, value in url.options.items():
+        name = _OTHER_NAMES.get(written, written)
+        values[name] = _MYSQL_MODES.get(value.lower(), value) if name == "sslmode" else value
+    return values

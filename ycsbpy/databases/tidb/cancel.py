@@ -1,0 +1,100 @@
+"""Cancels a statement on TiDB, where one address usually leads to several nodes.
+
+TiDB's ``KILL`` never says whether it has found the session. With ``enable-sem``, all nodes also have the same name. So
+a session is looked up by its number and its client's address, which no other session has together. It is killed only
+where it is seen, and has ended when its cluster no longer lists it. None of this needs a global right.
+"""
+# ruff: noqa: S608  the values are numbers
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from asyncmy.errors import MySQLError
+
+from ycsbpy.databases.mysql.cancel import LOOKS_S, SESSION, MysqlLeftover
+from ycsbpy.databases.mysql.connection import query_texts
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.mysql.cancel import SessionName
+    from ycsbpy.databases.sql.dialect import SqlConnection
+
+__all__ = ["WHO_AM_I_IN_CLUSTER", "TidbLeftover"]
+
+_NODES = "SELECT GROUP_CONCAT(LEFT(ddl_id, 8)) FROM information_schema.tidb_servers_info LIMIT 1"
+"""A node draws its id at its start."""
+_MY_CLIENT = "SELECT host FROM information_schema.processlist WHERE id = CONNECTION_ID() LIMIT 1"
+WHO_AM_I_IN_CLUSTER = f"SELECT CONCAT_WS(x'0a', {SESSION}, ({_MY_CLIENT}), ({_NODES})) LIMIT 1"
+"""It needs PD. So the connections that cancel do without it: they must also work while PD does not answer."""
+
+_OF_NODE, _OF_CLUSTER = "processlist", "cluster_processlist"
+_NODE_BITS = 21
+"""With ``enable-global-kill``, the bits of a session's number from here on name its node. Otherwise each node counts
+from 1, and ``KILL`` means the session with that number on the node that gets it."""
+_ANSWER_MS = 1500
+_NO_LIST = (1105, 3024, 9001)
+"""The errors of a list of sessions for which a node or PD has not answered in time. Another node may not need it."""
+_HIDDEN_HOST = " localhost"
+
+
+class TidbLeftover(MysqlLeftover):
+    advice = "find them in information_schema.cluster_processlist, and end them with KILL TIDB"
+
+    async def end_session(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
+        try:
+            return await self._find_and_kill(connection, session, reached)
+        except MySQLError as error:
+            if error.args[0] in _NO_LIST:
+                return False
+            raise
+
+    async def _find_and_kill(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
+        is_same_place = reached.port_and_host == session.port_and_host
+        if is_same_place and reached.process == session.process:
+            return await _kill(connection, session, _OF_NODE)
+        has_restarted = is_same_place and not session.port_and_host.endswith(_HIDDEN_HOST)
+        if ":" not in session.client:  # the clients of a Unix socket all have the same address
+            return has_restarted
+        clients_here = await _clients_here(connection, session)
+        if session.client in clients_here:
+            return await _kill(connection, session, _OF_NODE)
+        if await _is_listed(connection, session, _OF_CLUSTER):
+            is_passed_on = session.number >> _NODE_BITS not in (0, reached.number >> _NODE_BITS)
+            return is_passed_on and not clients_here and await _kill(connection, session, _OF_CLUSTER)
+        return has_restarted or (await _have_all_answered(connection) and await _is_its_cluster(connection, session))
+
+
+async def _kill(connection: SqlConnection, session: SessionName, table: str) -> bool:
+    """Kill the session, and return whether it has left that table of sessions."""
+    await connection.command(f"KILL TIDB CONNECTION {session.number}")
+    for seconds in LOOKS_S:
+        await asyncio.sleep(seconds)
+        if not await _is_listed(connection, session, table):
+            return await _have_all_answered(connection)
+    return False
+
+
+async def _clients_here(connection: SqlConnection, session: SessionName) -> list[str]:
+    """The client of the session that has the same number on this node, if there is one."""
+    sql = f"SELECT host FROM information_schema.{_OF_NODE} WHERE id = {session.number} LIMIT 1"
+    return [host for (host,) in await query_texts(connection, sql)]
+
+
+async def _is_listed(connection: SqlConnection, session: SessionName, table: str) -> bool:
+    """A node that has just died would delay the answer by 40 s, unless another one has the session."""
+    is_ours = f"id = {session.number}"
+    if table == _OF_CLUSTER:
+        is_ours += f" AND host = x'{session.client.encode().hex()}'"
+    sql = f"SELECT /*+ MAX_EXECUTION_TIME({_ANSWER_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
+    return bool(await query_texts(connection, sql))
+
+
+async def _have_all_answered(connection: SqlConnection) -> bool:
+    """Whether the last query has reached all nodes. TiDB leaves out the others with only a warning."""
+    return not await query_texts(connection, "SHOW WARNINGS")
+
+
+async def _is_its_cluster(connection: SqlConnection, session: SessionName) -> bool:
+    ((nodes,),) = await query_texts(connection, _NODES)
+    return not session.nodes.isdisjoint(str(nodes).split(","))

@@ -1,0 +1,134 @@
+"""Looks into the cluster behind a TiDB, at the PD that the user has named. It only reads."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.values import printable
+from ycsbpy.databases.tidb.nodes import growth_of, read_nodes, registered_nodes, with_requests
+from ycsbpy.databases.tidb.regions import RegionWatcher
+from ycsbpy.diagnosis.phases import Scraped, StoreWatcher
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.store_facts import later_by
+from ycsbpy.observe.pd_http import PdHttp
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.mysql.driver import MysqlDriver
+    from ycsbpy.databases.tidb.nodes import Figures
+    from ycsbpy.drivers.capabilities import Watcher
+    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["ClusterWatcher", "check_same_cluster"]
+
+_ANSWER_S = 10.0
+_TABLE_IDS = """SELECT table_name, tidb_table_id FROM information_schema.tables WHERE table_schema = {schema}
+AND create_options NOT LIKE '%partitioned%' UNION ALL SELECT table_name, tidb_partition_id
+FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partition_id IS NOT NULL"""
+
+
+async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
+    """Raise ``UsageError`` unless PD has the node that answers in its register, where each has a random id."""
+    try:
+        async with asyncio.timeout(_ANSWER_S):
+            status = await driver.rows_after([], "SHOW STATUS LIKE 'server_id'")
+    except TimeoutError:
+        raise ClusterError(f"--pd: TiDB has not told its server_id within {_ANSWER_S:g} s") from None
+    try:
+        nodes = await asyncio.to_thread(registered_nodes, PdHttp(tikv.pd, tls=tikv.tls_files))
+    except ClusterError as error:
+        raise ClusterError(f"--pd: {error}") from None
+    if not any(server_id in nodes for _, server_id in status):
+        pd, tidb = printable(",".join(tikv.pd)), printable(driver.dialect.address)
+        raise UsageError(f"--pd: the PD at {pd} belongs to another cluster than the TiDB at {tidb}")
+
+
+class ClusterWatcher(Silent):
+    """Adds the stores, TiDB's nodes and the Regions of ``tables`` to what the watcher of the SQL side finds."""
+
+    def __init__(self, sql: Watcher, driver: MysqlDriver, tikv: TikvSettings, tables: Sequence[str]) -> None:
+        self._sql, self._driver, self._tikv, self._tables = sql, driver, tikv, tables
+        self._stores: StoreWatcher | None = None
+        self._regions: RegionWatcher | None = None
+        self._scraped = Scraped()
+        self._first: Mapping[str, Figures] = {}
+        self._last: Mapping[str, Figures] = {}
+
+    @property
+    def servers(self) -> int:
+        return self._sql.servers
+
+    async def silent_servers(self) -> tuple[str, ...]:
+        return await self._sql.silent_servers()
+
+    def progress(self, progress: Progress) -> None:
+        if self._stores is not None:
+            self._stores.progress(progress)
+
+    async def begin(self, *, reads: bool) -> None:
+        table_ids = await self._table_ids() if reads else ()
+        await self._sql.begin(reads=reads)
+        if reads:
+            with suppress(ClusterError):  # the scraper says why PD does not answer
+                addresses = [*(await asyncio.to_thread(registered_nodes, self._pd())).values()]
+                self._first = await asyncio.to_thread(read_nodes, addresses, self._pd())
+            self._regions = RegionWatcher(self._pd(), table_ids)
+            self._stores = StoreWatcher(self._tikv.pd, self._tikv.tls_files)
+
+    async def stop(self) -> None:
+        try:
+            await self._sql.stop()
+            if self._stores is not None and self._regions is not None:
+                self._scraped, self._last, _ = await asyncio.gather(
+                    asyncio.to_thread(self._stores.result, 0.0),
+                    asyncio.to_thread(read_nodes, [*self._first], self._pd()),
+                    asyncio.to_thread(self._regions.end),
+                )
+        finally:
+            for watcher in (self._stores, self._regions):
+                if watcher is not None:
+                    watcher.close()
+
+    async def end(self, summary: Summary) -> Summary:
+        summary = await self._sql.end(summary)
+        found = summary.diagnosis
+        if found is None or (counters := counters_of(found)) is None or self._regions is None:
+            return summary
+        origin_s, nodes = summary.started_wall_ns / NS_PER_SECOND, growth_of(self._first, self._last)
+        stores = tuple(with_requests(later_by(store, -origin_s), nodes.requests) for store in self._scraped.stores)
+        counters = replace(
+            counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.counts(origin_s)
+        )
+        setup = found.setup or Setup()
+        if (of_stores := self._scraped.setup) is not None:
+            setup = replace(setup, syncs=of_stores.syncs or setup.syncs, copies=of_stores.copies)
+            setup = replace(setup, replicas=of_stores.replicas)
+        gap = ", and ".join(filter(None, (found.gap, nodes.gap, self._scraped.problem)))
+        return replace(summary, diagnosis=replace(found, stores=stores, setup=setup, gap=gap, _counters=counters))
+
+    def _pd(self) -> PdHttp:
+        return PdHttp(self._tikv.pd, tls=self._tikv.tls_files)
+
+    async def _table_ids(self) -> list[int]:
+        """Those of our tables, or of their partitions; none if TiDB does not tell."""
+        names: dict[str, set[str]] = {}
+        for table in self._tables:
+            schema, _, name = table.lower().rpartition(".")
+            names.setdefault(f"_utf8mb4 x'{schema.encode().hex()}'" if schema else "DATABASE()", set()).add(name)
+        ids: list[int] = []
+        with suppress(ClusterError, TimeoutError):
+            async with asyncio.timeout(_ANSWER_S):
+                for schema, wanted in names.items():
+                    rows = await self._driver.rows_after([], _TABLE_IDS.format(schema=schema))
+                    ids += [int(number) for name, number in rows if name.lower() in wanted]
+        return ids

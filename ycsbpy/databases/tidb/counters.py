@@ -1,0 +1,116 @@
+"""What TiDB tells through SQL about a phase: its settings, our statements' times, and waits for locks."""
+
+from __future__ import annotations
+
+import math
+import re
+from time import monotonic
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.common.sampler import Look, Sampler
+from ycsbpy.databases.common.watcher import Reading, Sample, chosen, translated
+from ycsbpy.databases.mysql.counters import show_values
+from ycsbpy.databases.mysql.waits import SESSIONS, look_of
+from ycsbpy.databases.tidb import summary
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.server_facts import TIDB_STORE, Setup
+from ycsbpy.measure.waits import Activity
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.databases.mysql.counters import Query
+    from ycsbpy.databases.sql.sample_connection import SampleConnection
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["read_tidb"]
+
+_SETTINGS = (
+    *("tidb_txn_mode", "tidb_enable_async_commit", "tidb_enable_1pc", "tidb_enable_prepared_plan_cache"),
+    *("tidb_replica_read", "transaction_isolation"),
+)
+_QUOTAS = (
+    "SELECT 1 FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
+    "AND table_name = 'STATEMENTS_SUMMARY' AND column_name = 'AVG_QUEUED_RC_TIME'"
+)
+_BEFORE_PHASE_S = 5.0
+_MOST_PLANS = 20
+_PAUSE_S, _LONGEST_PAUSE_S = 0.5, 2.0
+"""TiDB passes the question for locks on to all stores, which is dear. So the pauses grow while nobody waits."""
+_LOCK_WAITS = "SELECT trx_id, current_holding_trx_id FROM information_schema.data_lock_waits"
+_TRANSACTIONS = "SELECT id, session_id FROM information_schema.cluster_tidb_trx ORDER BY id"
+
+
+async def read_tidb(query: Query, address: str, table: str, connection: SampleConnection) -> Reading:
+    """The sample has no identity, because all nodes behind an address serve the same records."""
+    status = await show_values(query, "GLOBAL STATUS", ["Uptime"])
+    settings = chosen(_SETTINGS, await show_values(query, "VARIABLES", _SETTINGS))
+    for (about,) in await query("SELECT TIDB_VERSION()"):
+        if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
+            settings[TIDB_STORE] = found[1]
+    store = settings.get(TIDB_STORE)  # TiKV always syncs; the other stores are inside of TiDB's process
+    setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
+    sample = Sample(translated({"Uptime": ("uptime_s", 1)}, status))
+    timers = _StatementTimers(query, table.lower())
+    return Reading({address: sample}, setup, sampler=_lock_sampler(connection), timers=timers, is_tidb=True)
+
+
+class _StatementTimers:
+    """Reads the statement summary before and after a phase."""
+
+    def __init__(self, query: Query, table: str) -> None:
+        self._query, self._table = query, table
+        self._first: dict[str, summary.Row] = {}
+        self._began_s = 0.0
+        self._has_quotas = False
+
+    async def begin(self) -> None:
+        self._has_quotas = bool(await self._query(_QUOTAS))
+        self._began_s = monotonic()
+        self._first = await self._rows(10 * _BEFORE_PHASE_S)  # all half hours that the last reading may have
+
+    async def growth(self, phase: Summary) -> Mapping[str, float]:
+        rows = summary.grown(self._first, await self._rows(monotonic() - self._began_s + _BEFORE_PHASE_S))
+        scans = sorted(filter(summary.reads_many, rows), key=lambda row: -row.sums["ns"])[:_MOST_PLANS]
+        digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
+        answer = await self._query(summary.PLANS.format(digests=digests)) if digests else ()
+        plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in answer}
+        statements = {text for counts in phase.calls.values() for text in counts.statements}
+        if counters := summary.counters_of(rows, statements, self._table, plans):
+            return counters
+        raise ClusterError("TiDB's summary has none of them; see tidb_enable_stmt_summary")
+
+    async def _rows(self, seconds: float) -> dict[str, summary.Row]:
+        return summary.rows_of(await self._query(summary.query(seconds, has_quotas=self._has_quotas)))
+
+
+def _lock_sampler(connection: SampleConnection) -> Sampler:
+    """The summary knows neither who holds a lock, nor statements that still wait. The stores tell both, but only to a
+    user with the privilege ``PROCESS``. Without it, the samples are empty."""
+    ours: set[int] = set()
+    next_question_s = pause_s = 0.0
+
+    async def look() -> Look:
+        nonlocal next_question_s, pause_s
+        if monotonic() < next_question_s:
+            return Look(())
+        try:
+            holders = dict(map(tuple, await connection.rows(_LOCK_WAITS)))
+        except ClusterError as error:
+            if "PROCESS" not in str(error):
+                raise
+            next_question_s = math.inf
+            return Look(())
+        pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _LONGEST_PAUSE_S)
+        next_question_s = monotonic() + pause_s
+        if not holders:
+            return Look(())
+        involved = {*holders, *holders.values()}
+        locks = [(session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS) if trx in involved]
+        sessions = await connection.rows(SESSIONS.replace("processlist", "cluster_processlist"))
+        found = look_of([(number, command, b"", text) for number, command, _, text in sessions], locks, ours)
+        holder = Activity.STORE_WRITE if found.holder is Activity.LOG else found.holder
+        waiting = [seen for seen in found.seen if seen.activity is Activity.ROW_LOCK]
+        return Look(waiting, holder, found.foreign_session)
+
+    return Sampler(look, _PAUSE_S, close=connection.close)

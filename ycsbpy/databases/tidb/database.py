@@ -1,0 +1,76 @@
+"""The database of a command with MySQL's driver. Only the open driver knows whether its server is TiDB."""
+
+from __future__ import annotations
+
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, cast
+
+from ycsbpy.config import Rank, TikvSettings
+from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_splits, pre_split
+from ycsbpy.jobs.database import Database
+from ycsbpy.jobs.opening import opened
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Sequence
+
+    from ycsbpy.databases.mysql.driver import MysqlDriver
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.capabilities import Intent, Watcher
+    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.running_job import RunningJob
+
+__all__ = ["TidbDatabase"]
+
+
+class TidbDatabase(Database):
+    _cluster: TikvSettings | None = None
+    """How to reach the cluster, once it is known to be that of this TiDB."""
+    _own_tables: Sequence[str] = ()
+
+    def check_job(self, job: Job, warn: Say) -> None:
+        _named_cluster(job)
+        if job.splits:
+            check_pre_split(job)
+
+    @asynccontextmanager
+    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
+        if running.job.splits:
+            check_server_splits(_of_mysql(driver))
+        if (cluster := _named_cluster(running.job)) is not None:
+            if _of_mysql(driver).is_tidb:
+                from ycsbpy.databases.tidb.cluster import check_same_cluster
+
+                await check_same_cluster(_of_mysql(driver), cluster)
+                self._cluster, self._own_tables = cluster, intent.own_tables
+            else:
+                running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
+        yield
+
+    async def check_splits(self, say: Say) -> None:
+        driver = self.second_driver()
+        async with opened(driver, say):
+            check_server_splits(_of_mysql(driver))
+
+    async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
+        if running.splits_table:
+            running.say(await pre_split(running.job, _of_mysql(driver), running.warn))
+
+    def widened(self, watcher: Watcher, job: Job) -> Watcher:
+        if self._cluster is None:
+            return watcher
+        from ycsbpy.databases.tidb.cluster import ClusterWatcher
+
+        tables = self._own_tables or [job.workload.table]
+        return ClusterWatcher(watcher, _of_mysql(self.driver()), self._cluster, tables)
+
+    def _known_cluster(self) -> TikvSettings | None:
+        return self._cluster
+
+
+def _named_cluster(job: Job) -> TikvSettings | None:
+    """The PD of the command itself. One in a file may be meant for runs on another TiKV. Raises ``UsageError``."""
+    return TikvSettings.from_config(job.config) if job.config.rank("tikv.pd") >= Rank.OPTION else None
+
+
+def _of_mysql(driver: Driver | SyncDriver) -> MysqlDriver:
+    return cast("MysqlDriver", driver)

@@ -1,0 +1,57 @@
+"""Whether a table of TiDB keeps its rows in the order of the primary key, and what ``tidb.cluster_index`` can do about
+it. As in go-ycsb, false only leaves the choice to the server, which has chosen a clustered key since TiDB 6.4."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.mysql.design import NONCLUSTERED
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.sql.layout import Design
+
+__all__ = ["KeyChoice"]
+
+_CLUSTERED = "a CLUSTERED primary key"
+_OPTION = " /*T![clustered_index] CLUSTERED */"
+
+
+@dataclass(frozen=True, slots=True)
+class KeyChoice:
+    """The kind of primary key that the user wants, and the kind that the server gives."""
+
+    wants_clustered: bool
+    was_set: bool
+    server_clusters: bool = False
+    """Whether a table is clustered if its definition does not say."""
+
+    @property
+    def option(self) -> str:
+        """The words after ``PRIMARY KEY``. Other servers take them for a comment."""
+        return _OPTION if self.wants_clustered else ""
+
+    def applied_to(self, design: Design, definition: str) -> Design:
+        """Add to a table's design what only TiDB's tables have."""
+        if _OPTION in definition:
+            design = replace(design, usual_traits=(_CLUSTERED,))
+        may_differ = NONCLUSTERED in design.traits if self.wants_clustered else not design.traits
+        if self.was_set and may_differ:
+            return replace(design, why_not_emptied="tidb.cluster_index asks for another primary key")
+        return design
+
+    def why_not_met(self, design: Design | None) -> str:
+        """The warning if a table lacks the key that the user has asked for. A new table has no ``design`` yet."""
+        if not self.was_set:
+            return ""
+        if self.wants_clustered:
+            is_met = design is None or NONCLUSTERED not in design.traits
+            return (
+                "" if is_met else f"tidb.cluster_index=true: the table has {NONCLUSTERED}; load it with dropdata=true"
+            )
+        if not (self.server_clusters if design is None else _CLUSTERED in design.usual_traits):
+            return ""
+        advice = "load it with dropdata=true"
+        if self.server_clusters:
+            advice = f"SET GLOBAL tidb_enable_clustered_index = INT_ONLY, and {advice}"
+        return f"tidb.cluster_index=false: the table has {_CLUSTERED} all the same, as with true; {advice}"

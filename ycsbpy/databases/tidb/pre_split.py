@@ -1,0 +1,109 @@
+"""Splits YCSB's table in TiDB into Regions and lets PD distribute them, at the same keys as on TiKV.
+
+A table with a NONCLUSTERED primary key has two parts: the index is in the order of the keys, and the rows are in the
+order of a hidden number. Each part gets the wanted number of Regions.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.mysql.design import NONCLUSTERED
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.jobs.job_checks import intent_of
+from ycsbpy.wording import counted
+from ycsbpy.workload.boundaries import SCATTER_S, USUAL_STORES, check_load_keys, region_boundaries, suggested_regions
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.databases.mysql.driver import MysqlDriver
+    from ycsbpy.databases.sql.layout import Layout
+    from ycsbpy.jobs.job import Job, Say
+
+__all__ = ["check_pre_split", "check_server_splits", "pre_split"]
+
+_STORES = (
+    "SELECT COUNT(*) FROM information_schema.tikv_store_status "
+    "WHERE store_state_name = 'Up' AND COALESCE(CAST(label AS CHAR), '') NOT LIKE '%tiflash%'"
+)
+_ANSWER_S = 15.0
+"""How long TiDB may take for an answer, beyond the time in which it waits for PD."""
+_ROW_IDS = 2**63
+"""``SHARD_ROW_ID_BITS`` spreads the hidden numbers over this range."""
+
+
+class _Region(NamedTuple):
+    store: int
+    """That of its leader."""
+    is_moving: bool
+
+
+def check_pre_split(job: Job) -> None:
+    """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
+    if intent_of(job, lambda _: None, is_new=False).is_scenario:
+        raise NotSupportedError("presplit: splits no table of a scenario in SQL; on TiDB, its schema can SPLIT TABLE")
+    check_load_keys(job.workload)
+
+
+def check_server_splits(driver: MysqlDriver) -> None:
+    if not driver.is_tidb:
+        raise NotSupportedError(f"presplit: needs TiKV or TiDB, and the server is {driver.describe()['server']}")
+
+
+async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
+    """Split the table of a load, and return one line about the result, also if it is incomplete: a load works with any
+    Regions."""
+    layout = await driver.catalog().look_at(job.workload.table)
+    if not layout.key.is_primary:
+        return "the table is not split, because its primary key does not begin with YCSB_KEY"
+    wanted = job.settings.pre_split or suggested_regions(job.workload, await _stores(driver))
+    keys = region_boundaries(job.workload, wanted)
+    table, splits = driver.dialect.qualified(layout.name), _splits(layout, keys, job.config.integer("recordcount"))
+    if len(splits) > 1 and not _spreads_rows(layout):
+        warn(f"with {NONCLUSTERED} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time")
+    seconds = SCATTER_S // max(1, len(splits))
+    statements = [f"SET tidb_wait_split_region_finish = 1, tidb_wait_split_region_timeout = {seconds:.0f}"]
+    statements += [f"SPLIT TABLE {table} {split}" for split in splits]
+    try:
+        async with asyncio.timeout(SCATTER_S + _ANSWER_S):
+            rows = await driver.rows_after(statements, f"SHOW TABLE {table} REGIONS")
+    except TimeoutError:
+        return f"TiDB has not split the table within {SCATTER_S + _ANSWER_S:g} s, so the load begins without waiting"
+    except ClusterError as error:
+        return f"the table may not be split: {error}"
+    regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}
+    return _result(list(regions.values()), planned=len(splits) * len(keys) + 1)
+
+
+async def _stores(driver: MysqlDriver) -> int:
+    try:
+        async with asyncio.timeout(_ANSWER_S):
+            ((count,),) = await driver.rows_after([], _STORES)
+    except (ClusterError, TimeoutError):
+        return USUAL_STORES
+    return int(count) or USUAL_STORES
+
+
+def _spreads_rows(layout: Layout) -> bool:
+    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.design.traits)
+
+
+def _splits(layout: Layout, keys: Sequence[bytes], records: int) -> list[str]:
+    """The words after the table's name, for each ``SPLIT TABLE``."""
+    if not keys:
+        return []
+    by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)
+    if NONCLUSTERED not in layout.design.traits:
+        return [by_keys]
+    row_ids, parts = _ROW_IDS if _spreads_rows(layout) else records, len(keys) + 1
+    return [f"INDEX `PRIMARY` {by_keys}", "BY " + ", ".join(f"({part * row_ids // parts})" for part in range(1, parts))]
+
+
+def _result(regions: Sequence[_Region], planned: int) -> str:
+    """Say what TiDB shows after the split."""
+    made = counted(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
+    if moving := sum(region.is_moving for region in regions):
+        return f"split the table into {made}; PD is still distributing {moving:,} of them"
+    return f"split the table into {made}, with leaders on {counted(len({each.store for each in regions}), 'store')}"

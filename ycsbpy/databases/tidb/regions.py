@@ -1,0 +1,78 @@
+"""Follows on which stores the Regions of our tables are. PD counts them for a range of keys, however many there are."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.server_facts import RegionCounts
+from ycsbpy.observe.thinned import Thinned
+from ycsbpy.proto.memcomparable import memcomparable
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ycsbpy.observe.pd_http import PdHttp
+
+__all__ = ["RegionWatcher", "count_regions"]
+
+_PAUSE_S, _TABLES_A_SECOND = 2.0, 5
+_LAST_WAIT_S = 1.0
+_MOST_POINTS = 240
+
+
+def _first_key(table_id: int) -> str:
+    """Where the keys of a table begin, as a part of a URL."""
+    return quote(memcomparable(b"t" + (table_id + 2**63).to_bytes(8, "big")), safe="")
+
+
+def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
+    """The counts now, at a time since 1970. Raises ``ClusterError``."""
+    replicas, leaders = Counter[int](), Counter[int]()
+    for table_id in table_ids:
+        answer = pd.get(f"/stats/region?start_key={_first_key(table_id)}&end_key={_first_key(table_id + 1)}")
+        try:
+            for counts, name in ((replicas, "store_peer_count"), (leaders, "store_leader_count")):
+                counts.update({int(store): int(count) for store, count in (answer[name] or {}).items()})
+        except (AttributeError, KeyError, TypeError, ValueError):
+            raise ClusterError("PD sent an unexpected answer: /stats/region") from None
+    return RegionCounts(time.time(), dict(sorted(replicas.items())), dict(sorted(leaders.items())))
+
+
+class RegionWatcher:
+    """A thread that asks PD from now until ``end``, and keeps the counts whenever they have changed."""
+
+    def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
+        self._counts: Thinned[RegionCounts] = Thinned(_MOST_POINTS)
+        self._ended = threading.Event()
+        self._thread = threading.Thread(target=self._follow, args=(pd, table_ids), name="regions", daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        self._ended.set()
+
+    def end(self) -> None:
+        """Ask a last time."""
+        self.close()
+        self._thread.join(_LAST_WAIT_S)
+
+    def counts(self, origin_s: float) -> tuple[RegionCounts, ...]:
+        """``origin_s`` is when the phase began."""
+        return tuple(replace(each, second=round(max(0.0, each.second - origin_s), 1)) for each in [*self._counts])
+
+    def _follow(self, pd: PdHttp, table_ids: Collection[int]) -> None:
+        is_last = False
+        while table_ids:
+            with suppress(ClusterError):  # the events tell when PD does not answer
+                now = count_regions(pd, table_ids)
+                if not self._counts or replace(self._counts[-1], second=now.second) != now:
+                    self._counts.add(now)
+            if is_last:
+                return
+            is_last = self._ended.wait(max(_PAUSE_S, len(table_ids) / _TABLES_A_SECOND))

@@ -1,0 +1,207 @@
+"""Turns TiDB's statement summary into counters of what our statements waited for. Any user may read it.
+
+The summary has a row for each node, half hour, statement and plan. Most columns are means, so they are multiplied by
+the executions. TiDB divides the times of a commit by the commits instead, which it does not show. For statements that
+only sometimes write, these times are too large, so no row gets more time than its latency.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.sql.settings import KEY
+from ycsbpy.drivers.catalog import NOTES
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.waits import Activity
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+__all__ = ["PLANS", "Row", "counters_of", "grown", "query", "reads_many", "rows_of", "scanned_table"]
+
+_MEANS = {
+    "reading_ns": "avg_process_time + avg_wait_time",
+    "writing_ns": "avg_prewrite_time + avg_commit_time",
+    "timestamp_ns": "avg_pd_time",
+    "backoff_ns": "avg_backoff_time",
+    "commit_backoff_ns": "avg_commit_backoff_time",
+    "resolving_ns": "avg_resolve_lock_time",
+    "quota_ns": "{quota}",
+    "read_rows": "avg_processed_keys",
+    "versions": "avg_total_keys",
+    "changed_rows": "avg_affected_rows",
+    "written_keys": "avg_write_keys",
+    "conflicts": "avg_txn_retry",
+}
+_SUMS = {"executions": "exec_count", "errors": "sum_errors", "ns": "sum_latency", "retry_ns": "sum_exec_retry_time"}
+_SOURCE = "information_schema.cluster_statements_summary_history"
+PLANS = f"SELECT digest, plan_digest, plan FROM {_SOURCE} WHERE digest IN ({{digests}})"  # noqa: S608  no input
+
+_MANY_ROWS = 200
+_FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
+_NO_RECORDS = re.compile(f"^$|information_schema|{NOTES}")
+_WRITING = ("insert", "replace", "update", "delete")
+_BEGINNING = ("begin", "start")
+_BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
+_FEWEST_COMMITS = 3
+_LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 2, 20_000_000
+
+
+class Row(NamedTuple):
+    """The executions of one statement with one plan. ``sums`` has the names of ``_SUMS`` and ``_MEANS``."""
+
+    digest: str
+    plan_digest: str
+    text: str
+    tables: str
+    is_in_our_database: bool
+    backoffs: str
+    sums: Counter[str]
+
+    @property
+    def verb(self) -> str:
+        return self.text.lstrip("( ").partition(" ")[0]
+
+    @property
+    def is_on_records(self) -> bool:
+        return self.verb in ("select", *_WRITING) and not _NO_RECORDS.search(self.tables)
+
+
+def query(seconds: float, *, has_quotas: bool) -> str:
+    """Asks for the half hours that reach into the last seconds. Old versions have no resource groups."""
+    means = ", ".join(_MEANS.values()).format(quota="avg_queued_rc_time" if has_quotas else "0")
+    return (
+        "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "  # noqa: S608
+        "digest, plan_digest, LEFT(digest_text, 2000), table_names, schema_name <=> LOWER(DATABASE()), "
+        f"backoff_types, {', '.join(_SUMS.values())}, {means} FROM {_SOURCE} "
+        f"WHERE digest <> '' AND summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND"
+    )
+
+
+def rows_of(answer: Iterable[Sequence[Any]]) -> dict[str, Row]:
+    """The answer to ``query``, by a key that is new if TiDB has evicted a statement, or has restarted."""
+    rows: dict[str, Row] = {}
+    for key, digest, plan, text, tables, is_ours, backoffs, *cells in answer:
+        sums = dict(zip((*_SUMS, *_MEANS), (float(cell or 0) for cell in cells), strict=True))
+        sums |= {name: sums[name] * sums["executions"] for name in _MEANS}
+        empty = Row(digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", Counter())
+        rows.setdefault(key, empty).sums.update(sums)  # a commit has a row for each statement that came before it
+    return rows
+
+
+def grown(first: Mapping[str, Row], last: Mapping[str, Row]) -> list[Row]:
+    """The executions between two readings."""
+    rows = (row._replace(sums=row.sums - first[key].sums) if key in first else row for key, row in last.items())
+    return [row for row in rows if row.sums["executions"]]
+
+
+def reads_many(row: Row) -> bool:
+    """Whether the plan of a statement is worth a look."""
+    return row.sums["read_rows"] >= _MANY_ROWS * row.sums["executions"]
+
+
+def scanned_table(plan: str, tables: str) -> str:
+    """The table that a plan scans in full; empty if there is none. A plan may name it by an alias."""
+    names = [name.partition(".")[2] for name in tables.split(",")]
+    if (found := _FULL_SCAN.search(plan)) is None:
+        return ""
+    return names[0] if len(names) == 1 else found[1]
+
+
+def counters_of(
+    rows: Sequence[Row], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
+) -> dict[str, float]:
+    """The counters for the scenario's ``statements``; without any, for the driver's statements on ``table``. ``plans``
+    are by the digests of the statement and the plan."""
+    counters: defaultdict[str, float] = defaultdict(float)
+    for row in rows:
+        if row.is_on_records:
+            counters["requests"] += row.sums["executions"]
+            counters["writes"] += row.sums["executions"] * (row.verb in _WRITING)
+    ours = _with_subjects([row for row in rows if row.is_in_our_database], statements, table)
+    if not ours:
+        return {}
+    for subject, row in ours:
+        _add_counts(counters, subject, row, scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables))
+    commit_ns = sum(row.sums["writing_ns"] + row.sums["timestamp_ns"] for _, row in ours) / (counters["commits"] or 1)
+    for subject, row in ours:
+        for activity, ns in _times_of(row, commit_ns if counters["commits"] >= _FEWEST_COMMITS else None).items():
+            counters[f"{activity}_s:{subject}"] += ns / NS_PER_SECOND
+    # In transactions, a statement fails by a deadlock and a commit by a write conflict.
+    has_transactions = any(row.verb in _BEGINNING for _, row in ours)
+    lost = sum(row.sums["errors"] for _, row in ours if row.verb == "commit" or not has_transactions)
+    return {name: round(value, 6) for name, value in counters.items() if value} | {"serialization_failures": lost}
+
+
+def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str) -> list[tuple[str, Row]]:
+    """Our rows, each with the words by which the diagnosis finds its calls. No words of other programs are kept."""
+    known = set(map(words_of, statements))
+    ours = []
+    for row in rows:
+        words = words_of(row.text)
+        if row.verb in _BEGINNING:
+            ours += [("begin", row)] * ("commit" in known)
+        elif words in known:
+            ours.append((words, row))
+        elif row.is_on_records and (OTHER_STATEMENTS in statements if statements else _is_of_driver(row, table)):
+            ours.append((row.verb, row))
+    if not statements and any(row.text.endswith("for update") for _, row in ours):
+        ours += [(row.verb, row) for row in rows if row.verb in ("begin", "commit")]
+    return ours
+
+
+def _is_of_driver(row: Row, table: str) -> bool:
+    return KEY.lower() in row.text and row.tables.endswith(f".{table}")
+
+
+def _add_counts(counters: defaultdict[str, float], subject: str, row: Row, scanned: str) -> None:
+    sums = row.sums
+    counters[f"executions:{subject}"] += sums["executions"]
+    counters["changed_rows"] += sums["changed_rows"]
+    counters["conflicts"] += sums["conflicts"]
+    counters["inserts"] += sums["executions"] * (row.verb in ("insert", "replace"))
+    if sums["writing_ns"]:
+        counters["commits"] += sums["executions"]
+        counters["written_keys"] += sums["written_keys"]
+    if row.verb in _BEGINNING or sums["timestamp_ns"]:
+        counters["timestamps"] += sums["executions"]
+    if sums["versions"] - sums["read_rows"] >= _MANY_ROWS * sums["executions"]:
+        counters[f"skipped_rows:{subject}"] += sums["versions"] - sums["read_rows"]
+    if reads_many(row):
+        counters[f"read_rows:{subject}"] += sums["read_rows"]
+        counters[f"scanned_rows:{scanned}" if scanned else "indexed_rows"] += sums["read_rows"]
+        counters[f"full_scans:{scanned}"] += sums["executions"] * bool(scanned)
+
+
+def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
+    """Divide the latency of a row. ``commit_ns`` is the mean time of our commits, if there were enough."""
+    sums = row.sums
+    met_locks = "txnLock" in row.backoffs
+    repeated = sums["conflicts"] / (sums["conflicts"] + sums["executions"])
+    claims = [
+        (Activity.QUOTA, sums["quota_ns"]),
+        (Activity.ROW_LOCK, sums["retry_ns"] + repeated * sums["ns"] + sums["resolving_ns"]),
+        (Activity.ROW_LOCK if met_locks else Activity.BACKOFF, sums["commit_backoff_ns"]),
+        (Activity.TIMESTAMP, sums["ns"] if row.verb in _BEGINNING else sums["timestamp_ns"]),
+        (Activity.STORE_WRITE, max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"])),
+        (Activity.BACKOFF, sums["backoff_ns"]),
+        (Activity.STORE_READ, sums["reading_ns"]),
+        *((activity, sums["ns"]) for call, activity in _BY_FUNCTION.items() if call in row.text.replace("`", "")),
+    ]
+    times: defaultdict[Activity, float] = defaultdict(float)
+    for activity, ns in claims:
+        times[activity] += min(ns, sums["ns"] - sum(times.values()))
+    left_ns = sums["ns"] - sum(times.values())
+    # A wait for a lock is counted only if its holder has committed. But a free lock costs less than a commit does.
+    takes_locks = not sums["writing_ns"] and (row.verb in _WRITING or " for update" in row.text)
+    if takes_locks and commit_ns is not None:
+        usual_ns = commit_ns * sums["executions"]
+        if left_ns >= max(_LONGER_THAN_COMMITS * usual_ns, _LEAST_LOCK_WAIT_NS * sums["executions"]):
+            times[Activity.ROW_LOCK] += left_ns - usual_ns
+            left_ns = usual_ns
+    times[Activity.RUNNING] += left_ns
+    return times

@@ -1,0 +1,208 @@
+"""The tables in TiKV. A table is a prefix of keys, and the notes about it are records of the table ``NOTES``."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config import TikvSettings
+from ycsbpy.config.values import printable
+from ycsbpy.databases.tikv.data_kind import other_kind
+from ycsbpy.databases.tikv.deletion import keys_of
+from ycsbpy.databases.tikv.errors import Failure, Proof
+from ycsbpy.databases.tikv.leftovers import clean_up
+from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.databases.tikv.storage_api import check_api_version
+from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.rowcodec import RowCodec
+from ycsbpy.errors import ClusterError, PropertyError
+from ycsbpy.ops import Outcome
+from ycsbpy.plugin_members import has_value
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.ops import Result, Row
+
+__all__ = ["NOTES", "TikvCatalog"]
+
+NOTES = "ycsbpy.tables"
+"""The key of a table's description is the table's name. ``TABLE/load-…`` is the progress of a load, and ``TABLE:NAME``
+any other note. Names of tables have no colon."""
+
+_PROGRESS = re.compile(r"load-[0-9a-f]{16}")
+_PAGE = 64
+_SAMPLE = 4
+_ROWS = RowCodec(["first"], any_names=True)
+
+
+class TikvCatalog(Catalog):
+    """The tables and notes in TiKV, through any of its drivers. If the scans of the driver return no keys, only the
+    notes with the ``known`` names are found."""
+
+    def __init__(self, driver: Driver | SyncDriver, config: Config, known: Callable[[], Sequence[str]] = tuple) -> None:
+        self._driver = driver
+        self._config = config
+        self._known = known
+
+    async def notes(self, table: str) -> dict[str, str]:
+        description, progress, others = await asyncio.gather(
+            self._read(table, ""), self._scan(table, f"{table}/load-"), self._scan(table, f"{table}:")
+        )
+        return {name: text for name, text in {"": description, **progress, **others}.items() if text}
+
+    async def _read(self, table: str, name: str) -> str:
+        return _text(self._require_answer(await self._call(self._driver.read, NOTES, _key(table, name), None)).row)
+
+    async def _scan(self, table: str, prefix: str) -> dict[str, str]:
+        start, texts = _bytes(prefix), {}
+        while True:
+            found = await self._call(self._driver.scan, NOTES, start, _PAGE, None)
+            if self._require_answer(found).keys is None:
+                return {name: await self._read(table, name) for name in self._known()}
+            keys = found.keys or ()
+            for key, row in zip(keys, found.rows or (), strict=True):
+                if name := _name(table, key):
+                    texts[name] = _text(row)
+            if len(keys) < _PAGE or not _name(table, keys[-1]) or not keys[-1].startswith(_bytes(prefix)):
+                return texts
+            start = keys[-1] + b"\0"
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        self._require_answer(
+            await self._call(self._driver.insert, NOTES, _key(table, name), {self._first_field(): text.encode()})
+        )
+
+    def _first_field(self) -> str:
+        return f"{self._config.text('fieldnameprefix')}0"
+
+    async def delete_note(self, table: str, name: str) -> None:
+        self._require_answer(await self._call(self._driver.delete, NOTES, _key(table, name)))
+
+    async def forget(self, table: str) -> None:
+        """Ranges are deleted, because a transaction's delete would leave versions behind."""
+        skip, description = len(NOTES) + 1, _note_key(table)
+
+        async def notes(found: list[bytes]) -> list[bytes]:
+            return [key for key in found if key == description or _name(table, key[skip:])]
+
+        with _as_cluster_error():
+            async with keys_of(self._settings()) as keys:
+                await keys.delete(*_range(_note_key(f"{table}/load-")), notes)
+                await keys.delete(description, description + b"\0", notes)
+                await keys.delete(*_range(_note_key(f"{table}:")), notes)
+
+    async def is_empty(self, table: str) -> bool:
+        found = await self._call(self._driver.scan, table, b"", 1, None)
+        if found.error == "bad_row":
+            return False
+        return not self._require_answer(found).rows
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        settings, prefix, sizes = self._settings(), _bytes(f"{table}:"), list[int]()
+        with _as_cluster_error():
+            async with keys_of(settings) as keys:
+
+                async def rows(wanted: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+                    values = await keys.values([prefix + key for key in wanted])
+                    return {key[len(prefix) :]: _row(value, self._first_field()) for key, value in values.items()}
+
+                async def choose(page: list[bytes]) -> list[bytes]:
+                    own = [key[len(prefix) :] for key in page if not keys.is_other_kind(key)]
+                    chosen = [prefix + key for key in await selection.choose(own, rows)]
+                    if chosen and not sizes:
+                        sizes.extend(map(len, (await keys.values(chosen[:_SAMPLE])).values()))
+                    return chosen
+
+                deleted = await keys.delete(*_range(prefix + selection.start), choose, selection.say)
+        if not deleted.keys and not await self._read(table, ""):
+            await _check_other_kind(table, settings, prefix + selection.start)
+        return await clean_up(deleted, max(sizes, default=0), settings, selection.say)
+
+    async def _call(self, method: Callable[..., Any], *arguments: object) -> Result:
+        if isinstance(self._driver, SyncDriver):
+            method = partial(asyncio.to_thread, method)
+        answer: Result = await method(*arguments)
+        return answer
+
+    def _require_answer(self, result: Result) -> Result:
+        """Raise ``ClusterError`` if a call failed: that must not look like a missing record."""
+        if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
+            return result
+        # With API V2, the driver opens with V1 for a table whose name begins like the keys of TiDB.
+        check_api_version(Failure(result.error, Proof.NOTHING, result.detail), self._settings())
+        raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
+
+    def _settings(self) -> TikvSettings:
+        if not has_value(self._driver, "settings", TikvSettings):
+            return TikvSettings.from_config(self._config)
+        settings: TikvSettings = self._driver.settings  # type: ignore[union-attr]
+        return settings
+
+
+async def _check_other_kind(table: str, tikv: TikvSettings, prefix: bytes) -> None:
+    """Raise ``PropertyError`` if the table has data of the other kind. Not every cluster allows both."""
+    other, is_there = "raw" if tikv.type == "txn" else "txn", False
+    with suppress(CallFailed, ClusterError, PropertyError):
+        async with keys_of(replace(tikv, type=other, cf="default")) as keys:
+            async for _, _, page in keys.pages(*_range(prefix)):
+                if page:
+                    is_there = any(b":" not in key[len(prefix) :] and not keys.is_other_kind(key) for key in page)
+                    break
+    if is_there:
+        raise other_kind(table, other)
+
+
+@contextmanager
+def _as_cluster_error() -> Iterator[None]:
+    try:
+        yield
+    except CallFailed as error:
+        failure = error.failures[0]
+        raise ClusterError(": ".join(filter(None, (failure.name, printable(failure.detail))))) from None
+
+
+def _key(table: str, name: str) -> bytes:
+    if not name:
+        return _bytes(table)
+    return _bytes(f"{table}/{name}" if _PROGRESS.fullmatch(name) else f"{table}:{name}")
+
+
+def _name(table: str, key: bytes) -> str:
+    """The name of the note with this key; empty if it is about another table, or is the description."""
+    name = key[len(_bytes(table)) + 1 :].decode(errors="replace")
+    return name if _key(table, name) == key else ""
+
+
+def _text(row: Row | None) -> str:
+    return next(iter((row or {}).values()), b"").decode(errors="replace")
+
+
+def _row(value: bytes, first_field: str) -> Row | None:
+    """A row that stands for a stored value; ``None`` if the value is no row. The layout proves a row, because its
+    columns have no names. But an empty row is one zero byte, which an application's value may be too."""
+    try:
+        _ROWS.decode(value)
+    except ValueError:
+        return None
+    return {first_field: value} if len(value) > 1 else None
+
+
+def _range(prefix: bytes) -> tuple[bytes, bytes]:
+    return prefix, prefix[:-1] + bytes([prefix[-1] + 1])
+
+
+def _note_key(name: str) -> bytes:
+    return _bytes(f"{NOTES}:{name}")
+
+
+def _bytes(text: str) -> bytes:
+    return text.encode(errors="surrogateescape")

@@ -1,0 +1,218 @@
+"""TiKV as the database of a command. Each driver that ``needs_tikv`` gets this, also a plugin's."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager, contextmanager
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, playground_at
+from ycsbpy.config import TikvSettings
+from ycsbpy.config.values import printable, shown
+from ycsbpy.databases.tikv.disk_space import check_room_to_write, disks_watched
+from ycsbpy.databases.tikv.driver import TikvDriver
+from ycsbpy.databases.tikv.find_cluster import Cluster, cluster_for
+from ycsbpy.databases.tikv.guard import Guard
+from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
+from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.drivers.registry import DriverChoice
+from ycsbpy.jobs.database import Database
+from ycsbpy.jobs.opening import opened
+from ycsbpy.measure.progress import Observers
+from ycsbpy.observe.clock_check import clock_warnings
+from ycsbpy.ops import Phase
+from ycsbpy.plugin_members import has_value
+from ycsbpy.workload.namesakes import settings_of
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterable, Iterator
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.progress import Observer
+
+__all__ = ["TikvDatabase"]
+
+_PYTHON = DriverChoice("python", TikvPythonDriver)
+_USUAL_ROW_BYTES = 8 * 2**20
+"""TiKV's default ``raftstore.raft-entry-max-size``."""
+
+
+class TikvDatabase(Database):
+    def __init__(
+        self,
+        choice: DriverChoice,
+        config: Config,
+        given: Driver | SyncDriver | None = None,
+        settings: TikvSettings | None = None,
+    ) -> None:
+        """An open driver may say how it reaches TiKV. The properties of a job may then name another cluster, or
+        none."""
+        super().__init__(choice, config, given)
+        if given is not None and has_value(given, "settings", TikvSettings):
+            settings = given.settings  # type: ignore[union-attr]
+        self._own_settings = settings
+        self.tikv = self._own_settings or choice.tikv or TikvSettings.from_config(config)
+        self._place: tuple[str, str] | None = None
+        """The addresses at which PD was found, and how."""
+
+    # -- without a server
+
+    def _new_driver(self, config: Config) -> Driver | SyncDriver:
+        if issubclass(self.choice.driver_class, TikvDriver):
+            return self.choice.driver_class.from_settings(self.tikv, config)
+        return super()._new_driver(config)
+
+    def reconfigure(self, config: Config) -> bool:
+        return self._take(config, self._own_settings or TikvSettings.from_config(self.placed(config)))
+
+    def _take(self, config: Config, settings: TikvSettings) -> bool:
+        """Like ``reconfigure``, with the settings of these properties."""
+        has_changed, self.tikv = settings != self.tikv, settings
+        if has_changed:
+            self._driver = None
+        return super().reconfigure(config) or has_changed
+
+    def driver_to_check(self) -> DriverBase | None:
+        if self.is_named or self.given is not None:
+            return self.driver()
+        if issubclass(self.choice.driver_class, TikvDriver):
+            return self.choice.driver_class.from_settings(replace(self.tikv, pd=("unknown:0",)), self.config)
+        return None
+
+    def check_job(self, job: Job, warn: Say) -> None:
+        if job.splits:
+            check_pre_split(job.workload, self.choice.driver_class)
+        if (settings := settings_of(job.workload)) and settings.largest_record > _USUAL_ROW_BYTES:
+            mib = shown(round(settings.largest_record / 2**20, 1))
+            warn(f"records have up to {mib} MiB; TiKV refuses those above 8 MiB unless raft-entry-max-size is raised")
+
+    @property
+    def is_named(self) -> bool:
+        return bool(self.tikv.pd)
+
+    def address(self) -> str:
+        return f"PD at {','.join(self.tikv.pd)}" if self.is_named else "on the cluster that is found when it runs"
+
+    def placed(self, config: Config) -> Config:
+        return config if self._place is None else config.with_value("tikv.pd", *self._place)
+
+    def for_other_loop(self) -> Database:
+        return self if self._own_settings is None else TikvDatabase(_PYTHON, self.config, settings=self.tikv)
+
+    # -- reading
+
+    @asynccontextmanager
+    async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
+        async with cluster_for(self.config, self.tikv, say, may_start=may_start) as cluster:
+            self.facts, self.is_fresh = cluster.facts, cluster.fresh
+            self._place = cluster.facts["pd"], cluster.facts["kind"]
+            self._take(self.config, self._own_settings or cluster.tikv)
+            yield
+
+    def _cluster(self) -> Cluster:
+        return Cluster(self.facts, self.config, self.tikv, self.is_fresh)
+
+    def _guard(self, say: Say) -> Guard:
+        return Guard(self._cluster(), lambda problem: say(f"warning: {problem}"), say=say)
+
+    @asynccontextmanager
+    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
+        job, guard = running.job, Guard(self._cluster(), running.report, driver, running.say)
+        if job.writes:
+            guard.check_writes(intent.table)
+        await guard.check_raw_keys(intent.table, splits=job.splits)
+        if intent.writes:
+            sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
+            await guard.check_ttl(intent.table, by_workload=sets_ttl)
+        if intent.loads:
+            async with disks_watched(running, guard, self.tikv):
+                yield
+            return
+        if intent.writes:
+            await check_room_to_write(guard, self.tikv)
+        yield
+
+    async def check_calls(self, say: Say) -> None:
+        await self._guard(say).check_raw_keys(self.config.text("table"))
+
+    def check_writes(self, say: Say, table: str = "") -> None:
+        self._guard(say).check_writes(table or self.config.text("table"))
+
+    def check_beside(self, others: Iterable[Database]) -> None:
+        guard, tikv = self._guard(lambda _: None), self.tikv
+        same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
+        if any(other.tikv.type != tikv.type for other in same) and tikv.apiversion != "V2" and not guard.is_own():
+            guard.refuse("raw and transactional variants harm each other's data", "use two clusters, or API V2")
+
+    @property
+    def identity(self) -> str:
+        """What tells the cluster from others, once it is found."""
+        return self.facts.get("cluster_id", self.facts["pd"])
+
+    async def check_drop(self, say: Say) -> None:
+        self.check_writes(say)
+        await check_room_to_write(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
+
+    def drop_question(self, *, all_keys: bool) -> str:
+        table, place = printable(self.config.text("table")), f"the cluster at {self.facts['pd']}"
+        if all_keys:
+            return f'Delete all keys that begin with "{table}:" from {place}?'
+        return f"Delete the table {table} from {place}?"
+
+    # -- writing
+
+    @asynccontextmanager
+    async def ready_to_drop(self, say: Say) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+        # The driver would refuse a table that has both raw and transactional data, so it is opened for another one.
+        config = self.config.with_value("table", "ycsbpy.none", "drop")
+        driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
+        async with opened(driver, say):
+            driver.use_reserve()
+            yield driver, _without_colon(self.config)
+
+    async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
+        if running.splits_table:
+            assert isinstance(driver, TikvPythonDriver)  # check_job has seen to it
+            running.say(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
+
+    @asynccontextmanager
+    async def watched(self, running: RunningJob) -> AsyncIterator[None]:
+        """Diagnose each measured phase, and record what happens in the cluster, unless the user does not want it. Of
+        several shards, only one asks PD and the stores."""
+        job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
+        if not job.settings.shard.index and job.config.boolean("diagnosis"):
+            from ycsbpy.diagnosis.phases import run_diagnosed
+
+            running.job = replace(job, phase_runner=partial(run_diagnosed, job.phase_runner, pd, tls))
+        async with super().watched(running):
+            if job.outputs.write_log or job.settings.start_at_ns is not None:
+                running.warnings += await asyncio.to_thread(clock_warnings, pd, tls)
+            yield
+
+    def _known_cluster(self) -> TikvSettings:
+        return self.tikv
+
+    @contextmanager
+    def shown(self, observer: Observer) -> Iterator[Observer]:
+        """If the cluster is a playground of this user, report to it what is measured, for its page."""
+        home = None if self._place is None else playground_at(self.tikv.pd)
+        if home is None:
+            yield observer
+            return
+        with BenchmarkFeed(home) as feed:
+            yield Observers(observer, feed)
+
+
+def _without_colon(config: Config) -> Config:
+    """In TiKV, go-ycsb's table ``a:b`` has the keys of the table ``a`` with a ``keyprefix`` that begins with ``b:``."""
+    outer, colon, inner = config.text("table").partition(":")
+    if not colon:
+        return config
+    config = config.with_value("keyprefix", f"{inner}:{config.text('keyprefix')}", "drop")
+    return config.with_value("table", outer, "drop")

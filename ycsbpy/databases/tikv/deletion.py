@@ -1,0 +1,292 @@
+"""Deletes chosen keys that have a common prefix, raw or transactional.
+
+The keys are read in pages, without their values. Pages whose keys are all to go are deleted as ranges, in one call for
+each Region, because a store removes at once the files that lie wholly inside such a range. This also removes the old
+versions of transactions, which would stay for ever in a cluster without garbage collection. The keys of other pages are
+deleted by name.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from abc import ABC, abstractmethod
+from contextlib import AsyncExitStack, asynccontextmanager, closing
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.tikv.data_kind import is_version
+from ycsbpy.databases.tikv.errors import key_failure
+from ycsbpy.databases.tikv.keyspace import KeyCodec, is_of_tidb
+from ycsbpy.databases.tikv.pd_client import PdClient, credentials
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.python_driver import new_calls
+from ycsbpy.databases.tikv.region_calls import Call, CallFailed, KeysSplitError
+from ycsbpy.databases.tikv.txn.client import TxnClient
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+from ycsbpy.proto.memcomparable import memcomparable
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.pd_directory import RegionRoute
+    from ycsbpy.databases.tikv.raw_calls import RawCalls
+    from ycsbpy.databases.tikv.region_calls import RegionCalls
+
+__all__ = ["Deleted", "Keys", "keys_of"]
+
+PAGE = 10_000
+_BY_NAME = 256
+_PAUSE_S = 0.1
+_QUIET_MS = 2000
+_PLAIN_BYTES = 8
+"""So many bytes at the start of a key are the same in its encoded form."""
+
+
+@dataclass(slots=True)
+class Deleted:
+    """What ``Keys.delete`` has done. ``start`` and ``end`` have the form in which PD has keys. ``stores`` has the
+    addresses of those with a replica of the range, by id."""
+
+    start: bytes
+    end: bytes
+    keys: int = 0
+    with_versions: int = 0
+    """So many of the keys were only marked as deleted, and their versions stay."""
+    regions: int = 0
+    stores: dict[int, str] = field(default_factory=dict)
+
+
+class Keys(ABC):
+    """The keys of one kind in a cluster, without the keyspace's prefix. All methods raise ``CallFailed``."""
+
+    def __init__(self, regions: RegionCalls, settings: TikvSettings) -> None:
+        self._regions = regions
+        self._codec = regions.codec
+        self._settings = settings
+
+    async def pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
+        """Divide a range. Yield the start, the end and the keys of each part."""
+        skip = len(self._codec.prefix)
+        async for first, behind, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
+            yield first[skip:], behind[skip:], keys
+
+    async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
+        """Like ``pages``, with the Region of each. The bounds have the keyspace's prefix."""
+        skip = len(self._codec.prefix)
+        while at < end:
+            keys, region = await self._scan(at, end)
+            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(end, region.end or end)
+            yield at, behind, [key[skip:] for key in keys], region
+            at = behind
+
+    async def delete(
+        self,
+        start: bytes,
+        end: bytes,
+        choose: Callable[[list[bytes]], Awaitable[list[bytes]]],
+        say: Callable[[str], None] = lambda _: None,
+    ) -> Deleted:
+        """Delete those keys of a range that ``choose`` returns for each page. ``say`` gets the reason of a wait."""
+        start, end = self._codec.key(start), self._codec.key(end)
+        done = Deleted(self._codec.to_pd(start), self._codec.to_pd(end))
+        await self._resolve_locks(start, end, say)
+        deleted_to = start
+        async for first, behind, keys, region in self._pages(start, end):
+            chosen = await choose(keys)
+            ends_region = behind in (end, region.end)
+            if len(chosen) != len(keys) or not await self._may_delete_range(first, behind, keys):
+                if deleted_to < first:
+                    await self._delete_range(deleted_to, first)
+                for at in range(0, len(chosen), _BY_NAME):
+                    await self._delete_keys(chosen[at : at + _BY_NAME])
+                if self._codec.is_txn or self._codec.api_version:
+                    done.with_versions += len(chosen)
+                deleted_to = behind
+            elif ends_region:
+                await self._delete_range(deleted_to, behind)
+                deleted_to = behind
+            done.keys += len(chosen)
+            done.regions += ends_region
+            done.stores |= region.addresses
+        return done
+
+    def is_other_kind(self, key: bytes) -> bool:
+        """Whether a key of a page belongs to the other kind of data, or to TiDB. No table has such a key."""
+        return False
+
+    @abstractmethod
+    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+        """The values of the keys that exist."""
+
+    @abstractmethod
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
+        """A page of keys from one Region, and that Region."""
+
+    async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:  # noqa: B027
+        """Remove the locks that transactions have left in a range."""
+
+    @abstractmethod
+    async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool: ...
+
+    @abstractmethod
+    async def _delete_keys(self, keys: Sequence[bytes]) -> None: ...
+
+    @abstractmethod
+    def _range_call(self, start: bytes, end: bytes) -> Call[Any]: ...
+
+    async def _delete_range(self, start: bytes, end: bytes) -> None:
+        call = self._range_call(start, end)
+        call.last = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 64 if end[-1] else b"")  # just before the end
+        try:
+            await self._regions.run(call, start, self._deadline())
+        except KeysSplitError as split:  # a store deletes only within one Region
+            await self._delete_range(start, split.end)
+            await self._delete_range(split.end, end)
+
+    def _deadline(self) -> float:
+        return asyncio.get_running_loop().time() + self._settings.timeout_seconds
+
+
+class _RawKeys(Keys):
+    def __init__(self, calls: RawCalls, settings: TikvSettings) -> None:
+        super().__init__(calls, settings)
+        self._calls = calls
+        self._family = "" if settings.cf == "default" else settings.cf
+
+    def is_other_kind(self, key: bytes) -> bool:
+        return not self._codec.api_version and is_version(key)
+
+    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+        return await self._calls.get_many(keys, self._deadline())
+
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
+        def request() -> kvrpcpb.RawScanRequest:
+            return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, cf=self._family)
+
+        call = Call("RawScan", kvrpcpb.RawScanResponse, request)
+        answer, region = await self._calls.run_with_region(call, start, self._deadline())
+        return list(map(_key, answer.kvs)), region
+
+    async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
+        return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
+
+    async def _delete_keys(self, keys: Sequence[bytes]) -> None:
+        await self._calls.delete_many(keys, self._deadline())
+
+    def _range_call(self, start: bytes, end: bytes) -> Call[Any]:
+        def request() -> kvrpcpb.RawDeleteRangeRequest:
+            return kvrpcpb.RawDeleteRangeRequest(start_key=start, end_key=end, cf=self._family)
+
+        return Call("RawDeleteRange", kvrpcpb.RawDeleteRangeResponse, request)
+
+
+class _TransactionalKeys(Keys):
+    def __init__(self, client: TxnClient, raw: Keys, settings: TikvSettings) -> None:
+        super().__init__(client.regions, settings)
+        self._client = client
+        self._raw = raw
+
+    def is_other_kind(self, key: bytes) -> bool:
+        return is_of_tidb(key)
+
+    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+        return await (await self._client.begin(self._deadline())).get_many(keys)
+
+    async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
+        deadline = self._deadline()
+        now = await self._client.timestamps.next(deadline)
+
+        def request() -> kvrpcpb.ScanRequest:
+            return kvrpcpb.ScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, version=now)
+
+        while True:
+            call = Call("KvScan", kvrpcpb.ScanResponse, request)
+            answer, region = await self._regions.run_with_region(call, start, deadline)
+            if not answer.HasField("error"):
+                return list(map(_key, answer.pairs)), region
+            await self._wait_for(answer.error, now, deadline)
+
+    async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
+        """The call clears the range in all column families, so also raw keys in it. And a lock that it removed would
+        hold back the Region's resolved timestamp."""
+        if not self._codec.api_version and b":" in start[:_PLAIN_BYTES]:
+            async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
+                if not all(map(is_version, stored)):
+                    return False
+        answer, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
+        return not answer.HasField("error") and not answer.locks
+
+    async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:
+        """This comes before any deletion, because it reads the primary keys and may write a rollback there. A lock need
+        not have a key with a value. Those that are still alive after the time limit stay."""
+        loop, patience, has_said = asyncio.get_running_loop(), self._deadline(), False
+        now = await self._client.timestamps.next(patience)
+        while start < end:
+            answer, region = await self._scan_locks(start, end, now)
+            for lock in answer.locks:
+                while pause_ms := await self._resolve(lock, now):
+                    if loop.time() + _PAUSE_S > patience:
+                        break
+                    if pause_ms > _QUIET_MS and not has_said:
+                        has_said = True
+                        say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
+                    await asyncio.sleep(_PAUSE_S)
+            start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region.end or end
+
+    async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, RegionRoute]:
+        def request() -> kvrpcpb.ScanLockRequest:
+            return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_BY_NAME, max_version=now)
+
+        call = Call("KvScanLock", kvrpcpb.ScanLockResponse, request)
+        return await self._regions.run_with_region(call, start, self._deadline())
+
+    async def _wait_for(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
+        """Remove a lock, or pause if its transaction still runs."""
+        if not error.HasField("locked") or asyncio.get_running_loop().time() + _PAUSE_S > deadline:
+            raise CallFailed([key_failure(error)])
+        if await self._resolve(error.locked, now):
+            await asyncio.sleep(_PAUSE_S)
+
+    async def _resolve(self, lock: kvrpcpb.LockInfo, now: int) -> int:
+        """Remove a lock. If its transaction still runs, return in how many milliseconds it expires."""
+        return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).pause_ms
+
+    async def _delete_keys(self, keys: Sequence[bytes]) -> None:
+        transaction = await self._client.begin(self._deadline())
+        for key in keys:
+            transaction.delete(key)
+        await transaction.commit()
+
+    def _range_call(self, start: bytes, end: bytes) -> Call[Any]:
+        return Call(
+            "KvDeleteRange",
+            kvrpcpb.DeleteRangeResponse,
+            lambda: kvrpcpb.DeleteRangeRequest(start_key=start, end_key=end),
+        )
+
+
+def _key(pair: kvrpcpb.KvPair) -> bytes:
+    if key := pair.key or pair.error.locked.key:
+        return key
+    raise CallFailed([key_failure(pair.error)])
+
+
+@asynccontextmanager
+async def keys_of(settings: TikvSettings) -> AsyncIterator[Keys]:
+    """Connect to the keys of the kind that the settings name. Raises ``ClusterError`` if the keyspace is unknown."""
+    async with AsyncExitStack() as stack:
+        pd, codec = stack.enter_context(closing(PdClient(settings))), KeyCodec()
+        if settings.apiversion == "V2":
+            number = await asyncio.to_thread(PdDirectory(settings, codec, pd).keyspace, settings.keyspace)
+            codec = KeyCodec(kvrpcpb.V2, number)
+        calls = new_calls(settings, codec, directory=PdDirectory(settings, codec, pd))
+        stack.push_async_callback(calls.close)
+        keys: Keys = _RawKeys(calls, settings)
+        if settings.type == "txn":
+            codec = KeyCodec(codec.api_version, codec.keyspace_id, is_txn=True)
+            client = TxnClient(PdDirectory(settings, codec, pd), codec, credentials(settings), pd)
+            client.regions.may_use_reserve = True  # deleting is how a full store gets space
+            stack.push_async_callback(client.close)
+            keys = _TransactionalKeys(client, keys, settings)
+        yield keys

@@ -1,0 +1,205 @@
+"""Keeps a load from filling the disks of the stores, and refuses writes that full stores would refuse one by one."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager, closing, suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.disk_reserve import NO_RESERVE, SHARE, Reserve, reserve_of, reserves_of
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.progress import Observers, Silent
+from ycsbpy.observe.pd_http import PdHttp, answer_or
+from ycsbpy.observe.snapshot import wanted_voters
+from ycsbpy.runner.stop import LOW_DISK
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Mapping, Sequence
+
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.guard import Guard
+    from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.progress import Progress
+
+__all__ = ["DiskWatch", "check_room_to_write", "disks_watched"]
+
+POLL_S = 1.0
+_SMALL = 0.1
+"""A load that needs less than this share of the usable space may use half of it, also on a disk that is almost full."""
+_AHEAD_S = 12
+"""A store reports to PD every ten seconds."""
+_MEASURES_S = 60
+"""Some versions of TiKV measure their disk only this often, and repeat the figure until then."""
+_COPIES = 2
+"""A store first writes each record to its Raft log."""
+_STORES_A_POLL = 20
+_USUAL_REPLICAS = 3
+_MAKE_ROOM = "add space, or restart the stores with a smaller storage.reserve-space"
+
+
+class DiskWatch(Silent):
+    """Tells when a load of ``size`` bytes (0 if unknown) has to stop. It observes the load's progress. ``reserves``
+    are those of the stores by their ids; a store that joins later is taken to have the largest one."""
+
+    def __init__(
+        self, size: int, reserves: Mapping[int, Reserve] | None = None, *, is_txn: bool = False, is_forced: bool = False
+    ) -> None:
+        self.size = size
+        self._reserves = reserves or {}
+        self._is_txn = is_txn
+        self._is_forced = is_forced
+        self._floors: dict[int, float] = {}
+        self._last: dict[int, int] = {}
+        self._changed_s: dict[int, float] = {}
+        self._now_s = 0.0
+        self._bytes_a_second = 0.0
+        self.has_rate = asyncio.Event()
+
+    def progress(self, progress: Progress) -> None:
+        if progress.planned and progress.elapsed_ns:
+            self._now_s = progress.elapsed_ns / 1e9
+            self._bytes_a_second = self.size * progress.ended / progress.planned / self._now_s
+            self.has_rate.set()
+
+    def almost_full(self, disks: Sequence[Disk]) -> str:
+        """Describe a store that would fall below its floor before its next reports, if there is one."""
+        for disk in disks:
+            fall = self._last.get(disk.store, 0) - disk.available  # also by other programs
+            self._last[disk.store] = disk.available
+            if fall:
+                self._changed_s[disk.store] = self._now_s
+            age_s = min(self._now_s - self._changed_s.get(disk.store, 0.0), _MEASURES_S)
+            copies = _COPIES * disk.sharers
+            ahead = max(self._bytes_a_second * (age_s + _AHEAD_S) * copies, 2 * fall)
+            ahead = min(ahead, self.size * copies or ahead)
+            if disk.available - ahead <= self.floor(disk):
+                line = f"{_free(disk)}, and {self.must_stay_free(disk)}"
+                if disk.available > self.floor(disk):
+                    line += f"; with its Raft log, the load could write {_size(ahead)} there before PD's next figures"
+                return line
+        return ""
+
+    def floor(self, disk: Disk) -> float:
+        """The space that the load leaves free on a disk. It is fixed when the disk is first seen."""
+        return self._floors.setdefault(disk.store, self._floor(disk))
+
+    def must_stay_free(self, disk: Disk) -> str:
+        """The floor and its reason."""
+        floor, reserve = self.floor(disk), self._reserve(disk)
+        if floor == reserve.size:
+            reason = f"TiKV's reserve: {reserve.origin}"
+        elif floor == disk.capacity * SHARE:
+            reason = "5 % of the capacity"
+        else:
+            reason = "this load may use half of the space that was left for it"
+        return f"{_size(floor)} must stay free ({reason})"
+
+    def _reserve(self, disk: Disk) -> Reserve:
+        return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVE)
+
+    def _floor(self, disk: Disk) -> float:
+        reserve = self._reserve(disk)
+        usual, limit = max(reserve.size, disk.capacity * SHARE), reserve.size
+        if self._is_forced or disk.available <= reserve.size:  # otherwise the transactions of others must go on
+            limit = reserve.limit(is_txn=self._is_txn)
+        if self._is_forced and disk.available <= limit:
+            limit = 0
+        room = disk.available - limit
+        if self._is_forced or self.size * disk.sharers < room * _SMALL:
+            return min(usual, limit + room / 2)
+        return usual
+
+
+async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
+    """Refuse a command if most stores refuse its writes. With fewer, the others take over as leaders."""
+    if guard.cluster.is_embedded:
+        return
+    with closing(guard.directory()) as directory:
+        disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
+    low = [disk for disk in disks if disk.available <= reserve_of(disk).size]
+    if len(low) > len(disks) / 2:
+        full = _refusing(low, await asyncio.to_thread(reserves_of, low, tikv.tls_files), tikv)
+        if len(full) > len(disks) / 2:
+            guard.refuse(full[0], _MAKE_ROOM)
+
+
+@asynccontextmanager
+async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -> AsyncIterator[None]:
+    """Refuse a load that cannot fit. While the block runs, stop it before a store is full."""
+    job = running.job
+    size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
+    with closing(guard.directory()) as directory:
+        try:
+            disks = await asyncio.to_thread(directory.disks)
+        except ClusterError as error:
+            disks = []
+            running.warn(f"the free space of the stores is unknown: {error}")
+        reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(reserves_of, disks, tikv.tls_files)
+        watch = DiskWatch(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
+        if full := _refusing(disks, reserves, tikv):
+            guard.refuse(full[0], _MAKE_ROOM)
+        elif danger := await asyncio.to_thread(_too_large, watch, disks, tikv) or watch.almost_full(disks):
+            guard.refuse(danger, "load fewer records, or add space")
+        running.observer = Observers(running.observer, watch)
+        watching = asyncio.create_task(_watch(running, directory, watch))
+        try:
+            yield
+        finally:
+            watching.cancel()
+
+
+def _refusing(disks: Sequence[Disk], reserves: Mapping[int, Reserve], tikv: TikvSettings) -> list[str]:
+    """Describe each store that refuses the writes of a job already."""
+    lines, is_txn = [], tikv.type == "txn"
+    for disk in disks:
+        reserve = reserves.get(disk.store, NO_RESERVE)
+        if reserve.size and disk.available <= reserve.limit(is_txn=is_txn):
+            refused = "transactions below its" if is_txn else "all writes below half of its"
+            lines.append(
+                f"{_free(disk)}, and TiKV refuses {refused} reserve of {_size(reserve.size)} ({reserve.origin})"
+            )
+    return lines
+
+
+def _too_large(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> str:
+    size = watch.size
+    free = [max(0, disk.available - watch.floor(disk)) // disk.sharers for disk in disks]
+    if all(size <= each for each in free):
+        return ""
+    wanted = answer_or(lambda: wanted_voters(PdHttp(tikv.pd, tls=tikv.tls_files)), 0)
+    replicas = min(wanted or _USUAL_REPLICAS, len(disks))
+    room = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
+    if size * replicas <= room:
+        return ""
+    needed = f"about {_size(size * replicas)} ({counted(replicas, 'replica')} of {_size(size)})"
+    fullest = disks[free.index(min(free))]
+    example = f"{_free(fullest)}, and {watch.must_stay_free(fullest)}"
+    return f"this load needs {needed}, but the stores have only {_size(room)} for it: {example}"
+
+
+async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
+    with suppress(TimeoutError):  # a small disk is full within seconds, so look as soon as the rate is known
+        await asyncio.wait_for(watch.has_rate.wait(), 5 * POLL_S)
+    disks: list[Disk] = []
+    while True:
+        with suppress(ClusterError):  # the load itself reports what is wrong with PD
+            disks = await asyncio.to_thread(directory.disks)
+        if danger := watch.almost_full(disks):
+            break
+        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_A_POLL))
+    if not running.stop.reason and not running.ran:
+        running.report(make_problem(Kind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
+        running.stop.request(LOW_DISK)
+
+
+def _free(disk: Disk) -> str:
+    return f"store {disk.store} has {_size(disk.available)} of {_size(disk.capacity)} free"
+
+
+def _size(count: float) -> str:
+    units = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
+    power = min(len(units) - 1, max(0, int(count).bit_length() - 1) // 10)
+    return f"{count / 1024**power:,.1f} {units[power]}"

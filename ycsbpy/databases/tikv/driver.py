@@ -1,0 +1,461 @@
+"""The common part of the TiKV drivers: rows on top of keys and values, and opening a cluster.
+
+With ``tikv.type=txn``, each operation is one transaction, also if it has several records. A transaction that meets a
+write conflict is repeated up to ``txn.retries`` times.
+
+With ``tikv.type=raw``, UPDATE reads the row, changes fields and writes it back, like go-ycsb's raw binding. This is not
+atomic: if two clients update a record at the same time, one update may be lost. Unlike in go-ycsb, an update fails if
+its read fails, and does not create a missing record. After a failed read nothing is written, so the update is
+``FAILED``, never ``UNKNOWN``.
+
+A subclass connects a client library, gives access to keys with it (``access``), and converts the library's exceptions
+to ``Failure`` (``errors``).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import importlib.metadata
+import textwrap
+import time
+from abc import abstractmethod
+from collections.abc import Awaitable, Callable
+from contextlib import closing, suppress
+from dataclasses import replace
+from functools import lru_cache, partial
+from typing import TYPE_CHECKING, ClassVar
+
+from ycsbpy._native.workload import RowResults
+from ycsbpy.clock import NS_PER_SECOND, SystemClock
+from ycsbpy.config import TikvSettings
+from ycsbpy.config.tls import connection_problem
+from ycsbpy.databases.tikv.errors import Failure, Proof, snake_case
+from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.storage_api import check_api_version
+from ycsbpy.drivers.access import Access, AccessError, Calls
+from ycsbpy.drivers.base import Driver, modified
+from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
+from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, PropertyError, YcsbpyError
+from ycsbpy.ops import OpKind, Outcome, Result
+from ycsbpy.processes.open_files import raise_file_limit
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from typing import Self
+
+    from ycsbpy.clock import Clock
+    from ycsbpy.config import Config
+    from ycsbpy.ops import Operation, Row
+
+__all__ = ["OPEN_SECONDS", "RETRY_SECONDS", "TikvDriver"]
+
+OPEN_SECONDS = 10.0
+"""The time limit of ``open`` in seconds, unless it waits for an election."""
+
+RETRY_SECONDS = 5.0
+"""How long ``open`` tries again after a failure that may pass."""
+
+_PAUSE_SECONDS = 0.1
+_MISSING = Result(Outcome.NOT_FOUND)
+_OK = Outcome.OK
+_DONE = Result(_OK)
+_READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # looking up a member takes long
+_FAILURES = (AccessError, DriverError, TypeError)
+"""The last two are raised before anything is sent: the driver is closed, or a key or value is not ``bytes``."""
+_HOPELESS = frozenset(
+    {
+        "pd_unreachable",
+        "not_bootstrapped",
+        "permission_denied",
+        "grpc_unimplemented",
+        "grpc_unauthenticated",
+        "api_version_not_matched",
+        "invalid_key_mode",
+    }
+)
+"""Failures at ``open`` that are not retried, because waiting does not help."""
+
+_LEADER_FAILURES = frozenset({"store_unreachable", "connection_lost", "timeout", "store_silent", "not_leader"})
+"""Failures at ``open`` that the election of another leader can end."""
+
+_SENTENCES = {
+    "pd_unreachable": "no PD answers at {pd}",
+    "not_bootstrapped": "the cluster of PD {pd} is not bootstrapped: no TiKV store has joined it yet",
+    "store_unreachable": "PD at {pd} answers, but a TiKV store cannot be reached",
+    "timeout": "the cluster of PD {pd} did not answer in time",
+}
+
+Work = Callable[[Calls], Awaitable[list[Result]]]
+
+
+def _expiring_insert(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
+    return None if "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)) else driver.insert
+
+
+class TikvDriver(Driver):
+    """Stores rows in TiKV. Each subclass uses one client library."""
+
+    _ycsbpy_capabilities = Capabilities(
+        needs_tikv=True,
+        reports_waits_to=lambda driver, say: driver.reports_waits_to(say),
+        expiring_insert=_expiring_insert,
+    )
+    reads_from_followers: ClassVar[bool] = False
+    package: ClassVar[str]
+    """The name of the library's distribution, for the report."""
+
+    def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
+        """Raises ``PropertyError`` if the table's name cannot be used in TiKV's keys."""
+        table_prefix(table)
+        self.settings = settings
+        self.field_names = fields
+        self._table = table
+        self._codec = RowCodec(fields, any_names=True)
+        self._row_read = RowResults(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).of
+        self._is_txn = settings.type == "txn"
+        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
+        self._clock = SystemClock() if clock is None else clock
+        self.codec = KeyCodec(is_txn=self._is_txn)
+        self._say: Callable[[str], None] = lambda _: None
+
+    @classmethod
+    def from_config(cls, config: Config) -> Self:
+        return cls.from_settings(TikvSettings.from_config(config), config)
+
+    @classmethod
+    def from_settings(cls, settings: TikvSettings, config: Config) -> Self:
+        """Create a driver, not yet connected, from the settings for TiKV and the names of the table and its fields."""
+        if not settings.pd:
+            raise config.error("tikv.pd", "is not set; write HOST:PORT of PD")
+        for name, reason in cls.refusals(settings).items():
+            raise NotSupportedError(f"{name}: {reason}")
+        try:
+            return cls(settings, field_names(config), config.text("table"))
+        except PropertyError as error:
+            raise config.error(error.name, error.reason) from None
+
+    @classmethod
+    def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
+        """The properties that this driver does not support, each with the reason and what to do instead."""
+        refused = {}
+        if settings.keyspace != DEFAULT_KEYSPACE and settings.apiversion != "V2":
+            refused["tikv.keyspace"] = "there are keyspaces only in API V2; write tikv.apiversion=V2"
+        if settings.replica_read != "leader" and not cls.reads_from_followers:
+            refused["tikv.replica_read"] = f"{cls.name} reads only from leaders; write tikv.driver=native"
+        return refused
+
+    # -- implemented by subclasses
+
+    @abstractmethod
+    async def _connect(self, key: bytes) -> None:
+        """Create the clients. Each reads ``key``, so that it is connected to the cluster. This raises the library's
+        exceptions."""
+
+    @abstractmethod
+    async def _disconnect(self) -> None:
+        """Close all clients, if there are any."""
+
+    @abstractmethod
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access: ...
+
+    @abstractmethod
+    def failure(self, error: Exception) -> Failure:
+        """Convert an exception of the library, or a ``TimeoutError``, to the failure of the last attempt."""
+
+    # -- the contract
+
+    def reports_waits_to(self, say: Callable[[str], None]) -> None:
+        """Let ``open`` say why it takes long."""
+        self._say = say
+
+    async def open(self) -> None:
+        """Connect to the cluster. Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used, and
+        ``PropertyError`` if it needs other properties.
+
+        Some failures are retried, because a cluster that has just started may have no leader for a moment. If a dead
+        store still leads, this waits for the election as an operation does: up to ``tikv.timeout``.
+        """
+        raise_file_limit()  # each connection is an open file
+        started, began = self._clock.now_ns(), asyncio.get_running_loop().time()
+        awaits_election, failure = False, None
+        try:
+            async with asyncio.timeout(OPEN_SECONDS) as limit:
+                while (failure := await self._try_to_connect()) is not None:
+                    check_api_version(failure, self.settings)
+                    if not awaits_election and await self._awaits_election(failure):
+                        awaits_election = True
+                        limit.reschedule(began + max(OPEN_SECONDS, self.settings.timeout_seconds))
+                    late = not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
+                    if late or failure.name in _HOPELESS:
+                        raise self._cluster_error(failure)
+                    await asyncio.sleep(_PAUSE_SECONDS)
+        except TimeoutError:
+            await self._disconnect()
+            raise self._cluster_error(failure or Failure("timeout", Proof.NOTHING)) from None
+
+    async def _try_to_connect(self) -> Failure | None:
+        try:
+            await self._connect(record_key(self._table, b""))
+        except YcsbpyError:
+            await self._disconnect()
+            raise
+        except Exception as error:  # noqa: BLE001  converts the library's exceptions to results
+            await self._disconnect()
+            return self.failure(error)
+        return None
+
+    async def _awaits_election(self, failure: Failure) -> bool:
+        """Whether the store that has failed can be replaced as the leader. If so, this tells the user."""
+        if failure.name not in _LEADER_FAILURES:
+            return False
+        key, store = self.codec.key(record_key(self._table, b"")), 0
+        with closing(self.directory()) as directory, suppress(ClusterError):
+            must_be_gone = failure.name == "store_unreachable"  # or else TLS fails, with any leader
+            store = await asyncio.to_thread(directory.replaceable_leader, key, must_be_gone=must_be_gone)
+        if store:
+            seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
+            self._say(f"store {store} does not answer; waiting up to {seconds:g} s for the election of a new leader")
+        return bool(store)
+
+    def _cluster_error(self, failure: Failure) -> ClusterError:
+        sentence = _SENTENCES.get(failure.name, f"the cluster of PD {{pd}} cannot be used: {failure.name}")
+        line = sentence.format(pd=",".join(self.settings.pd))
+        if failure.name == "not_bootstrapped":  # the text of PD's error adds nothing
+            return ClusterError(line)
+        address, problem = connection_problem(failure.detail, tls=self.settings.ca is not None)
+        detail = textwrap.shorten(f"{address}: {problem}" if address else problem, 200, placeholder=" …")
+        if detail.startswith(line):
+            return ClusterError(detail)
+        return ClusterError(f"{line}: {detail}" if detail else line)
+
+    async def close(self) -> None:
+        self._access.cache_clear()
+        await self._disconnect()
+
+    @property
+    def modifies_in_two_calls(self) -> bool:
+        return self.settings.type != "txn"
+
+    def describe(self) -> Mapping[str, str]:
+        return {
+            "client": f"{self.package} {importlib.metadata.version(self.package)}",
+            "pd": ",".join(self.settings.pd),
+            "connections per store": str(self.settings.conncount),
+        }
+
+    def directory(self) -> PdDirectory:
+        """Create a directory for this driver's keys. The caller must close it."""
+        return PdDirectory(self.settings, self.codec)
+
+    def unreachable_stores(self) -> Sequence[tuple[int, str]]:
+        directory = self.directory()
+        try:
+            return directory.unreachable_stores()
+        finally:
+            directory.close()
+
+    # -- rows
+
+    async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
+        try:
+            return self._row_read(await self._access(table, _READ).get(key), fields)
+        except _FAILURES as error:
+            return _result_of_error(error)
+
+    async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        try:
+            pairs = await self._access(table, OpKind.SCAN).scan(start_key, b"", count)
+            rows = [self._codec.decode(value, fields) for _, value in pairs]
+        except _FAILURES as error:
+            return _result_of_error(error)
+        except ValueError as error:
+            return _bad_row(error)
+        return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
+
+    async def insert(self, table: str, key: bytes, values: Mapping[str, bytes], ttl: int | None = None) -> Result:
+        """``ttl`` replaces ``tikv.ttl`` for this record."""
+        try:
+            value = self._codec.encode(values)
+            if self._is_txn:
+                return await self._perform_one(table, _INSERT, partial(_put, key, value, ttl))
+            await self._access(table, _INSERT).put(key, value, ttl=ttl)
+        except _FAILURES as error:
+            return _result_of_error(error)
+        return _DONE
+
+    async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        async def update(calls: Calls) -> Result:
+            old = await calls.get(key, to_write=True)
+            return _MISSING if old is None else await self._merge(calls, key, old, values)
+
+        return await self._perform_one(table, _UPDATE, update)
+
+    async def delete(self, table: str, key: bytes) -> Result:
+        return await self._perform_one(table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key)))
+
+    async def read_modify_write(
+        self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
+    ) -> Result:
+        if self.modifies_in_two_calls:
+            return await super().read_modify_write(table, key, fields, values)
+
+        async def modify(calls: Calls) -> Result:
+            old = await calls.get(key, to_write=True)
+            read = self._row_read(old, fields)
+            if old is None or read.outcome is not _OK:
+                return read
+            return (await self._merge(calls, key, old, values))._replace(row=read.row)
+
+        return await self._perform_one(table, OpKind.READ_MODIFY_WRITE, modify)
+
+    async def change(
+        self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
+    ) -> Result:
+        async def work(calls: Calls) -> Result:
+            stored = await calls.get_many(keys, to_write=True)
+            if any(key not in stored for key in keys):
+                return _MISSING
+            try:
+                rows = change([self._codec.decode(stored[key], None) for key in keys])
+                new = {key: self._codec.merge(stored[key], row) for key, row in zip(keys, rows, strict=True)}
+            except ValueError as error:
+                return _bad_row(error)
+            await calls.put_many(new)
+            return _DONE
+
+        return await self._perform_one(table, OpKind.READ_MODIFY_WRITE, work)
+
+    async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        try:
+            stored = await self._access(table, OpKind.BATCH_READ).get_many([row.key for row in rows])
+        except _FAILURES as error:
+            return [_result_of_error(error)] * len(rows)
+        return [self._row_read(stored.get(row.key), row.fields) for row in rows]
+
+    async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        async def insert(calls: Calls) -> Result:
+            await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
+            return _DONE
+
+        return [await self._perform_one(table, OpKind.BATCH_INSERT, insert)] * len(rows)
+
+    async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        """Several changes to the same key are applied in order."""
+
+        async def update(calls: Calls) -> list[Result]:
+            return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
+
+        return await self._perform(table, OpKind.BATCH_UPDATE, update, len(rows))
+
+    async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+        keys = [row.key for row in rows]
+        return [
+            await self._perform_one(table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys)))
+        ] * len(rows)
+
+    async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
+        if self.modifies_in_two_calls:
+            return await super().batch_read_modify_write(table, rows)
+
+        async def modify(calls: Calls) -> list[Result]:
+            stored = await calls.get_many([row.key for row in rows], to_write=True)
+            reads = [self._row_read(stored.get(row.key), row.fields) for row in rows]
+            existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
+            return modified(reads, await self._update_all(calls, existing, stored))
+
+        return await self._perform(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
+
+    async def _merge(self, calls: Calls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
+        try:
+            new = self._codec.merge(old, values)
+        except ValueError as error:
+            return _bad_row(error)
+        await calls.put(key, new)
+        return _DONE
+
+    async def _update_all(self, calls: Calls, rows: Sequence[Operation], stored: dict[bytes, bytes]) -> list[Result]:
+        changed: dict[bytes, bytes] = {}
+        results: list[Result] = []
+        for row in rows:
+            if row.key not in stored:
+                results.append(_MISSING)
+                continue
+            try:
+                changed[row.key] = stored[row.key] = self._codec.merge(stored[row.key], row.values or {})
+                results.append(_DONE)
+            except ValueError as error:
+                results.append(_bad_row(error))
+        if changed:
+            try:
+                await calls.put_many(changed)
+            except AccessError as error:
+                if self._is_txn:
+                    raise
+                return _results_of_failed_write(results, error)
+        return results
+
+    # -- operations
+
+    async def _perform_one(self, table: str, kind: OpKind, work: Callable[[Calls], Awaitable[Result]]) -> Result:
+        if not self._is_txn:
+            try:
+                return await work(self._access(table, kind))
+            except _FAILURES as error:
+                return _result_of_error(error)
+
+        async def work_with_list(calls: Calls) -> list[Result]:
+            return [await work(calls)]
+
+        return (await self._perform(table, kind, work_with_list, 1))[0]
+
+    async def _perform(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
+        """Do the work of one operation on ``count`` records, and return a result for each."""
+        try:
+            access = self._access(table, kind)
+            return await (self._transact(access, work, count) if self._is_txn else work(access))
+        except _FAILURES as error:
+            return [_result_of_error(error)] * count
+
+    async def _transact(self, access: Access, work: Work, count: int) -> list[Result]:
+        settings = self.settings
+        deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
+        while True:
+            transaction = access.begin(pessimistic=settings.pessimistic)
+            results = [_DONE] * count
+            try:
+                results = await work(transaction)
+                await transaction.commit()
+            except AccessError as error:
+                if not (error.is_conflict and retries and time.monotonic() < deadline):
+                    return _results_of_failed_write(results, error)
+                retries -= 1
+            else:
+                return results
+            finally:
+                await transaction.rollback()
+
+
+def _bad_row(error: ValueError) -> Result:
+    return Result(Outcome.FAILED, error="bad_row", detail=str(error))
+
+
+def _result_of_error(error: Exception) -> Result:
+    if isinstance(error, AccessError):
+        return error.result
+    return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
+
+
+def _put(key: bytes, value: bytes, ttl: int | None, calls: Calls) -> Awaitable[Result]:
+    return _result_of_write(calls.put(key, value, ttl=ttl))
+
+
+async def _result_of_write(call: Awaitable[None]) -> Result:
+    await call
+    return _DONE
+
+
+def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
+    """The results of an operation whose write has failed. Records that it did not write keep theirs."""
+    return [error.result._replace(row=result.row) if result.outcome is _OK else result for result in results]

@@ -1,0 +1,73 @@
+"""A native engine for a table in TiKV, with the helpers that answer its questions about Regions and locks."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.tikv.lock_answers import LockAnswers
+from ycsbpy.databases.tikv.lookups import Lookups
+from ycsbpy.drivers.native_path import NativeEngine
+from ycsbpy.drivers.rowcodec import table_range
+
+if TYPE_CHECKING:
+    from ycsbpy._native.calls import Caller
+    from ycsbpy._native.engine import Engine
+    from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+
+__all__ = ["CallEngine", "TikvEngine"]
+
+
+class TikvEngine(NativeEngine):
+    def __init__(self, engine: Engine, driver: TikvPythonDriver, table: str) -> None:
+        is_txn = driver.codec.is_txn
+        self.engine = engine
+        self._start, self._end = map(driver.codec.key, table_range(table, b""))
+        self._locks = LockAnswers(engine, driver.lock_resolver(), driver.settings.timeout_seconds) if is_txn else None
+        self._lookups = Lookups(engine, driver.directory(), needs_timestamps=is_txn)
+
+    def connect(self, seconds: float) -> None:
+        self._lookups.load(self._start, self._end)
+        self.engine.connect(time.monotonic_ns() + round(seconds * NS_PER_SECOND))
+
+    def start(self) -> None:
+        self._lookups.start()
+        if self._locks is not None:
+            self._locks.start()
+
+    def cancel(self) -> None:
+        self._lookups.cancel()
+
+    def close(self) -> None:
+        self._lookups.close()
+        if self._locks is not None:
+            self._locks.close()
+
+
+class CallEngine:
+    """Lets an engine serve calls from Python, from its creation until ``close``."""
+
+    def __init__(self, native: NativeEngine, caller: Caller) -> None:
+        self._native = native
+        self._engine = native.engine
+        self._caller = caller
+        self._loop = asyncio.get_running_loop()
+        self._engine.start(time.monotonic_ns())
+        native.start()
+        self._thread = threading.Thread(target=self._wait_for_end, name="ycsbpy-calls", daemon=True)
+        self._thread.start()
+
+    async def close(self, *, at_once: bool = False) -> None:
+        """Wait for the calls in flight, and a moment for commits in the background; or interrupt them ``at_once``."""
+        self._caller.flush()
+        self._engine.stop(at_once=at_once)
+        await asyncio.to_thread(self._thread.join)
+
+    def _wait_for_end(self) -> None:
+        self._engine.join()
+        self._native.close()
+        if self._engine.broken:
+            self._loop.call_soon_threadsafe(self._caller.close, f"the engine has failed: {self._engine.broken}")

@@ -1,0 +1,124 @@
+"""Refuses work that would harm a cluster or its other users (``docs/safety.md``)."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.cluster.benchmark_feed import playground_at
+from ycsbpy.config import Rank
+from ycsbpy.databases.tikv.driver import TikvDriver
+from ycsbpy.databases.tikv.keyspace import TABLES_OF_TIDB, KeyCodec
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.python_driver import new_calls
+from ycsbpy.databases.tikv.storage_api import refuses_ttl
+from ycsbpy.databases.tikv.transaction_signs import transaction_signs
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.measure.problems import Kind, Problem, make_problem
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.databases.tikv.find_cluster import Cluster
+    from ycsbpy.drivers.base import DriverBase
+
+__all__ = ["OWN_CLUSTERS", "Guard"]
+
+OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
+"""An environment variable with addresses of PD, whose clusters count as playgrounds of the user."""
+
+_PATIENCE_S, _OWN_S = 10.0, 1.0
+"""How long the guard waits for a store at least, and how long if it would only warn."""
+_QUIET_S = 3.0
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """The checks for one cluster. They raise ``UsageError``. ``warn`` gets what is dangerous but allowed."""
+
+    cluster: Cluster
+    warn: Callable[[Problem], None]
+    driver: DriverBase | None = None
+    """An open driver, whose connection to PD the checks can share."""
+    say: Callable[[str], None] = field(default=lambda _: None)
+
+    def directory(self) -> PdDirectory:
+        """Create a directory of the cluster. The caller must close it."""
+        if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
+            return self.driver.directory()
+        return PdDirectory(self.cluster.tikv)
+
+    @property
+    def is_forced(self) -> bool:
+        """Whether the user overrides the checks. A file cannot do that: it may be meant for another cluster."""
+        config = self.cluster.config
+        return config.boolean("force") and config.rank("force") >= Rank.OPTION
+
+    def refuse(self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError) -> None:
+        """Raise an error, or record that the user has overridden it."""
+        if not self.is_forced:
+            raise kind(f"{danger}; {advice} (--force overrides this check)")
+        self.warn(make_problem(Kind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
+
+    def check_writes(self, table: str = "") -> None:
+        """Refuse writes among TiDB's keys, and raw writes to the column families of transactions. TiKV's resolved-ts
+        worker takes those for parts of transactions, and panics."""
+        tikv = self.cluster.tikv
+        if (name := table.partition(":")[0]) in TABLES_OF_TIDB:
+            self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "take another table")
+        if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
+            danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
+            self.refuse(danger, "write tikv.cf=default")
+
+    async def check_raw_keys(self, table: str, *, splits: bool = False) -> None:
+        """Refuse raw work beside transactional data. With API V1, both kinds share Regions. TiKV splits a Region at a
+        raw key when it grows or gets many reads, and then clients with transactions cannot use it."""
+        tikv = self.cluster.tikv
+        if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
+            return
+        may_mix = self.is_own() and not splits
+        seconds = _OWN_S if may_mix or self.is_forced else max(_PATIENCE_S, tikv.timeout_seconds)  # for elections
+        # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
+        is_sign = not (self.cluster.is_embedded and self.is_own())
+        near = f"{table}:".encode(errors="replace")
+        waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
+        note = asyncio.get_running_loop().call_later(_QUIET_S, self.say, waiting)
+        try:
+            signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
+        finally:
+            note.cancel()
+        if signs.found:
+            cause = "splitting it at raw keys makes" if splits else "raw calls can make"
+            danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"
+            if may_mix:
+                self.warn(make_problem(Kind.MIXED_DATA, f"{danger}; this is allowed only on your own playground"))
+            else:
+                self.refuse(danger, "write -p tikv.type=txn, or use a cluster with API V2")
+        elif signs.unknown and not may_mix:
+            danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.unknown}"
+            self.refuse(danger, "try again when it is healthy", ClusterError)
+
+    async def check_ttl(self, table: str, *, by_workload: bool) -> None:
+        """Refuse writes with a time to live, by ``tikv.ttl`` or by the workload, if each of them would fail."""
+        tikv = self.cluster.tikv
+        if tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
+            return
+        calls = new_calls(tikv, KeyCodec(), directory=self.directory())
+        try:
+            if await refuses_ttl(calls, f"{table}:".encode(errors="replace"), _PATIENCE_S):
+                writer = "this workload writes" if by_workload else f"tikv.ttl={tikv.ttl} writes"
+                raise UsageError(
+                    f"{writer} with a time to live, which this cluster does not have; it needs a new cluster with "
+                    "storage.enable-ttl = true, or with API V2"
+                )
+        finally:
+            await calls.close()
+
+    def is_own(self) -> bool:
+        """Whether the cluster is a playground of this user, or was started for this command."""
+        pd = self.cluster.tikv.pd
+        if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS, "").split(",")):
+            return True
+        return all(playground_at([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)

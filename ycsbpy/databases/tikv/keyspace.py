@@ -1,0 +1,78 @@
+"""Encodes keys for the versions of TiKV's storage API.
+
+V1 and V1TTL use keys unchanged. (V1TTL stores also keep a time to live with each value, but accept the requests of V1.)
+V2 adds a prefix: the letter ``r`` for raw or ``x`` for transactional data, and the keyspace's number in three bytes.
+Requests to stores contain these keys directly. PD and the Region descriptions of stores use the memcomparable encoding
+of them, for transactional data also in V1.
+
+>>> KeyCodec(2, 1).key(b"k")
+b'r\\x00\\x00\\x01k'
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
+
+__all__ = [
+    "DEFAULT_KEYSPACE",
+    "MAX_KEYSPACE",
+    "TABLES_OF_TIDB",
+    "KeyCodec",
+    "is_of_tidb",
+]
+
+DEFAULT_KEYSPACE = "DEFAULT"
+"""The keyspace that exists in every cluster. Its number is 0."""
+
+MAX_KEYSPACE = 2**24 - 1
+
+TABLES_OF_TIDB = ("mDB", "mDiff")
+"""TiDB's schema has keys that begin like the records of these tables, such as ``mDB:1``."""
+_OF_TIDB = re.compile(rb"m(?:.{8}\xff)*.{8}[\xf7-\xfe]\0{7}[SsHhLl]|t[\x7f\x80].{7}_[ri]", re.DOTALL)
+"""TiDB's metadata are ``m``, an encoded name and a type. Its rows and indexes are ``t``, a table's id and a type."""
+
+_V2 = 2
+
+
+def is_of_tidb(key: bytes) -> bool:
+    """Whether a transactional key, without its keyspace, is one of TiDB's."""
+    return _OF_TIDB.match(key) is not None
+
+
+@dataclass(frozen=True, slots=True)
+class KeyCodec:
+    """Converts keys. ``api_version`` is the value of ``kvrpcpb.APIVersion`` in requests: 0 for V1 and V1TTL, 2 for
+    V2. ``is_txn`` is True for transactional data."""
+
+    api_version: int = 0
+    keyspace_id: int = 0
+    is_txn: bool = False
+
+    def __post_init__(self) -> None:
+        if not 0 <= self.keyspace_id <= MAX_KEYSPACE:
+            raise ValueError(f"a keyspace's number has three bytes: {self.keyspace_id}")
+
+    @property
+    def prefix(self) -> bytes:
+        mode = b"x" if self.is_txn else b"r"
+        return mode + self.keyspace_id.to_bytes(3, "big") if self.api_version == _V2 else b""
+
+    @property
+    def _is_encoded(self) -> bool:
+        return self.is_txn or self.api_version == _V2
+
+    def key(self, key: bytes) -> bytes:
+        """The key as requests to stores contain it."""
+        return self.prefix + key
+
+    def to_pd(self, key: bytes) -> bytes:
+        """Convert a key of a request for a query to PD."""
+        return memcomparable(key) if self._is_encoded else key
+
+    def from_pd(self, bound: bytes) -> bytes:
+        """Convert a Region's bound from PD to a key of a request; empty if the Region has no bound. Raises
+        ``ValueError`` if the bound does not belong to this kind of data."""
+        return from_memcomparable(bound) if self._is_encoded and bound else bound

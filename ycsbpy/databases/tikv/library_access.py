@@ -1,0 +1,276 @@
+"""``Access`` on top of a client library that Python calls: the table's prefix, time limits, and errors.
+
+The libraries take whole keys, and raise ``CallFailed`` with the failures of all attempts. A ``deadline`` is a time on
+the event loop's clock.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, Protocol, TypeVar
+
+from ycsbpy.databases.tikv.errors import Failure, Proof, failed
+from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.drivers.access import CONFLICTS, Access, AccessError, AutoCommit, Pair, Transaction, refusal
+from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.ops import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Container, Iterable, Mapping, Sequence
+
+__all__ = ["LibraryTransaction", "RawAccess", "RawLibrary", "TxnAccess", "TxnLibrary"]
+
+Answer = TypeVar("Answer")
+
+_SAME_FOR_ALL = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
+
+
+class RawLibrary(Protocol):
+    async def get(self, key: bytes, deadline: float) -> bytes | None: ...
+    async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]: ...
+    async def scan(
+        self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool, keys_only: bool
+    ) -> list[Pair]: ...
+    async def put(self, key: bytes, value: bytes, deadline: float, *, ttl: int | None, atomic: bool) -> None: ...
+    async def put_many(
+        self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None, atomic: bool
+    ) -> None: ...
+    async def delete(self, key: bytes, deadline: float, *, atomic: bool) -> None: ...
+    async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool) -> None: ...
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None
+    ) -> tuple[bool, bytes | None]: ...
+
+
+class LibraryTransaction(Protocol):
+    async def get(self, key: bytes) -> bytes | None: ...
+    async def get_for_update(self, key: bytes) -> bytes | None: ...
+    async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]: ...
+    async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]: ...
+    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]: ...
+    async def commit(self) -> None: ...
+
+    # These need not wait for anything.
+    def put(self, key: bytes, value: bytes) -> Awaitable[None] | None: ...
+    def delete(self, key: bytes) -> Awaitable[None] | None: ...
+    def rollback(self) -> Awaitable[None] | None: ...
+
+
+class TxnLibrary(Protocol):
+    async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
+        """A transaction that ``is_latest`` only reads the newest values, so it needs no timestamp."""
+
+
+class _Table:
+    """Converts between the keys in a table and whole keys."""
+
+    def __init__(self, name: str) -> None:
+        self.prefix, self._end = table_range(name, b"")
+
+    def keys(self, keys: Iterable[bytes]) -> list[bytes]:
+        return [self.prefix + key for key in keys]
+
+    def range(self, start: bytes, end: bytes) -> tuple[bytes, bytes]:
+        return self.prefix + start, self.prefix + end if end else self._end
+
+    def found(self, pairs: Iterable[Pair]) -> list[Pair]:
+        return [(key[len(self.prefix) :], value) for key, value in pairs]
+
+
+class RawAccess(Access):
+    """The calls on one table of raw data."""
+
+    def __init__(self, library: RawLibrary, table: str, seconds: float, *, atomic: bool) -> None:
+        self._library = library
+        self._table = _Table(table)
+        self._seconds = seconds
+        self._atomic = atomic
+
+    def _deadline(self) -> float:
+        return asyncio.get_running_loop().time() + self._seconds
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        return await _answer(self._library.get(self._table.prefix + key, self._deadline()))
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        found = await _answer(self._library.get_many(self._table.keys(keys), self._deadline()))
+        return dict(self._table.found(found.items()))
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        start, end = self._table.range(start, end)
+        if count < 1 or start >= end:
+            return []
+        scan = self._library.scan(start, end, count, self._deadline(), reverse=reverse, keys_only=keys_only)
+        return self._table.found(await _answer(scan))
+
+    async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
+        put = self._library.put(
+            self._table.prefix + key, _require_bytes(value), self._deadline(), ttl=ttl, atomic=self._atomic
+        )
+        await _answer(put, write=True)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        whole = {self._table.prefix + key: _require_bytes(value) for key, value in pairs.items()}
+        await _write_all(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
+
+    async def delete(self, key: bytes) -> None:
+        await _answer(self._library.delete(self._table.prefix + key, self._deadline(), atomic=self._atomic), write=True)
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        await _write_all(self._library.delete_many(self._table.keys(keys), self._deadline(), atomic=self._atomic))
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        if not self._atomic:
+            raise refusal("atomic")
+        whole = self._table.prefix + key
+        swap = self._library.compare_and_swap(whole, expected, _require_bytes(value), self._deadline(), ttl=ttl)
+        return await _answer(swap, write=True)
+
+    def begin(self, *, pessimistic: bool = False) -> Transaction:
+        raise refusal("begin")
+
+
+class TxnAccess(AutoCommit):
+    """The calls and transactions on one table of transactional data."""
+
+    def __init__(
+        self,
+        library: TxnLibrary,
+        table: str,
+        seconds: float,
+        *,
+        read_timestamps: bool,
+        conflicts: Container[str] = CONFLICTS,
+    ) -> None:
+        """``conflicts`` are the errors after which a transaction can be repeated."""
+        super().__init__(seconds)
+        self.table = _Table(table)
+        self.conflicts = conflicts
+        self._library = library
+        self._read_timestamps = read_timestamps
+
+    def begin(self, *, pessimistic: bool = False) -> Transaction:
+        return _Transaction(self, is_pessimistic=pessimistic)
+
+    def _reader(self) -> Transaction:
+        return _Transaction(self, is_latest=not self._read_timestamps)
+
+    async def begin_in_library(self, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
+        deadline = asyncio.get_running_loop().time() + self._seconds
+        return await self._library.begin(deadline, is_pessimistic=is_pessimistic, is_latest=is_latest)
+
+
+class _Transaction(Transaction):
+    """A transaction on one table. The first call begins the library's transaction, which gets one call at a time."""
+
+    def __init__(self, access: TxnAccess, *, is_pessimistic: bool = False, is_latest: bool = False) -> None:
+        self._access = access
+        self._table = access.table
+        self._is_pessimistic = is_pessimistic
+        self._is_latest = is_latest
+        self._lock = asyncio.Lock()
+        self._inner: LibraryTransaction | None = None
+        self._has_ended = False
+
+    @asynccontextmanager
+    async def _turn(self) -> AsyncIterator[LibraryTransaction]:
+        async with self._lock:
+            if self._has_ended:
+                raise refusal("ended")
+            try:
+                self._inner = self._inner or await self._access.begin_in_library(
+                    is_pessimistic=self._is_pessimistic, is_latest=self._is_latest
+                )
+                yield self._inner
+            except CallFailed as failure:
+                error = _error(failure.failures, write=self._has_ended)
+                result = error.result
+                error.is_conflict = result.outcome is Outcome.FAILED and result.error in self._access.conflicts
+                raise error from None
+
+    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+        async with self._turn() as inner:
+            return await (inner.get_for_update if to_write else inner.get)(self._table.prefix + key)
+
+    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+        async with self._turn() as inner:
+            found = await (inner.get_many_for_update if to_write else inner.get_many)(self._table.keys(keys))
+        return dict(self._table.found(found.items()))
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[Pair]:
+        start, end = self._table.range(start, end)
+        if count < 1 or start >= end:
+            return []
+        async with self._turn() as inner:
+            return self._table.found(await inner.scan(start, end, count, reverse=reverse, keys_only=keys_only))
+
+    async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
+        await self.put_many({key: value}, ttl=ttl)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
+        if ttl:
+            raise refusal("ttl")
+        async with self._turn() as inner:
+            for key, value in pairs.items():
+                await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))
+
+    async def delete(self, key: bytes) -> None:
+        await self.delete_many([key])
+
+    async def delete_many(self, keys: Iterable[bytes]) -> None:
+        async with self._turn() as inner:
+            for key in self._table.keys(keys):
+                await _await_if_needed(inner.delete(key))
+
+    async def commit(self) -> None:
+        async with self._turn() as inner:
+            self._has_ended = True
+            await inner.commit()
+
+    async def rollback(self) -> None:
+        async with self._lock:
+            had_ended, self._has_ended = self._has_ended, True
+            if self._inner is not None and not had_ended:
+                await _await_if_needed(self._inner.rollback())
+
+
+async def _await_if_needed(call: Awaitable[None] | None) -> None:
+    if call is not None:
+        await call
+
+
+def _require_bytes(value: object) -> bytes:
+    if not isinstance(value, bytes):
+        raise TypeError(f"a value must be bytes, not {type(value).__name__}")
+    return value
+
+
+def _error(failures: Sequence[Failure], *, write: bool) -> AccessError:
+    result = failed(failures, write=write)
+    return AccessError(result.outcome, result.error, result.detail)
+
+
+async def _answer(call: Awaitable[Answer], *, write: bool = False) -> Answer:
+    try:
+        return await call
+    except CallFailed as error:
+        raise _error(error.failures, write=write) from None
+
+
+async def _write_all(call: Awaitable[None]) -> None:
+    """Wait for a write of several keys. The keys may be in several Regions, and the error is that of one Region. So the
+    call is ``FAILED`` only if all Regions refuse it."""
+    try:
+        await call
+    except CallFailed as error:
+        last = error.failures[-1]
+        raise _error(
+            [last] if last.name in _SAME_FOR_ALL else [last._replace(proof=Proof.NOTHING)], write=True
+        ) from None

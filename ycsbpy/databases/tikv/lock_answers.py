@@ -1,0 +1,87 @@
+"""Passes the native engine's questions about transactions to a ``LockResolver``, and its answers back to the engine."""
+
+from __future__ import annotations
+
+import threading
+import time
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from concurrent.futures import Future
+
+    from ycsbpy._native.engine import Engine
+    from ycsbpy.databases.tikv.lock_questions import LockAnswer, LockResolver
+
+__all__ = ["LockAnswers"]
+
+_WAIT_NS = 200_000_000
+
+Ticket = tuple[int, int, int, int]
+
+
+class LockAnswers:
+    """Answers the questions of one engine until its phase is over. It closes the resolver at the end."""
+
+    def __init__(self, engine: Engine, resolver: LockResolver, seconds: float) -> None:
+        """``seconds`` is the time limit to find out whether a transaction was committed."""
+        self._engine = engine
+        self._resolver = resolver
+        self._seconds = seconds
+        self._thread = threading.Thread(target=self._ask_all, name="ycsbpy-locks", daemon=True)
+
+    def start(self) -> None:
+        """Call this after the engine has started."""
+        self._thread.start()
+
+    def close(self) -> None:
+        """End all running calls, and wait until the thread ends. The engine must have stopped."""
+        self._resolver.close()
+        if self._thread.is_alive():
+            self._thread.join()
+
+    def _ask_all(self) -> None:
+        while self._engine.running:
+            question = self._engine.lock_question(_WAIT_NS)
+            if question is not None:
+                self._ask(*question)
+
+    def _ask(
+        self,
+        ticket: Ticket,
+        start_ts: int,
+        lock: bytes,
+        is_write: bool,
+        primary: bytes,
+        keys: list[bytes],
+        deadline_ns: int,
+    ) -> None:
+        seconds = (deadline_ns - time.monotonic_ns()) / NS_PER_SECOND
+        with self._reporting_failures(ticket):
+            if not lock:
+                settled = self._resolver.settle(start_ts, primary, keys, seconds=self._seconds)
+                settled.add_done_callback(partial(self._report_commit_ts, ticket))
+            elif seconds > 0:  # otherwise the operation has ended
+                resolved = self._resolver.resolve(lock, start_ts, is_write=is_write, seconds=seconds)
+                resolved.add_done_callback(partial(self._report_lock_state, ticket))
+
+    def _report_lock_state(self, ticket: Ticket, found: Future[LockAnswer]) -> None:
+        with self._reporting_failures(ticket):
+            answer = found.result()
+            self._engine.lock_answered(ticket, answer.state, pause_ns=answer.pause_ms * 1_000_000)
+
+    def _report_commit_ts(self, ticket: Ticket, found: Future[int]) -> None:
+        with self._reporting_failures(ticket):
+            self._engine.lock_answered(ticket, 0, commit_ts=found.result())
+
+    @contextmanager
+    def _reporting_failures(self, ticket: Ticket) -> Iterator[None]:
+        """Tell the engine if the block fails. Otherwise the operation would wait for its whole time limit."""
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001
+            self._engine.lock_answered(ticket, None, problem=str(error) or repr(error))

@@ -1,0 +1,68 @@
+"""Asks PD for the Regions, leaders and store addresses that the native engine needs, and for PD's own leader.
+
+The engine lists what it needs (``Engine.questions``), and parses the Regions in PD's answers itself.
+"""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy._native.engine import Engine
+    from ycsbpy.databases.tikv.pd_directory import PdDirectory
+
+__all__ = ["Lookups"]
+
+_ASK_NS = 200_000_000
+
+
+class Lookups:
+    """Answers the questions of one engine. It closes the directory at the end."""
+
+    def __init__(self, engine: Engine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
+        self._needs_timestamps = needs_timestamps
+        self._engine = engine
+        self._directory = directory
+        self._thread = threading.Thread(target=self._answer_questions, name="ycsbpy-lookups", daemon=True)
+
+    def load(self, start: bytes, end: bytes) -> None:
+        """Load all Regions between two keys and the addresses of their leaders. If PD does not answer, the engine asks
+        again later."""
+        self._learn([(start, end)], [], is_pd_wanted=self._needs_timestamps)
+
+    def start(self) -> None:
+        """Answer questions until the engine stops. Call this after the engine has started."""
+        self._thread.start()
+
+    def cancel(self) -> None:
+        """Cancel all calls to PD, and allow no new ones."""
+        self._directory.close()
+
+    def close(self) -> None:
+        """Cancel all calls to PD, and wait until the thread ends."""
+        self.cancel()
+        if self._thread.is_alive():
+            self._thread.join()
+
+    def _answer_questions(self) -> None:
+        while self._engine.running:
+            ranges, stores, is_pd_wanted = self._engine.questions(_ASK_NS)
+            if ranges or stores or is_pd_wanted:
+                self._engine.answered(self._learn(ranges, stores, is_pd_wanted=is_pd_wanted))
+
+    def _learn(self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, is_pd_wanted: bool) -> str:
+        """Ask PD and pass the answers to the engine. Return the error, or an empty string."""
+        try:
+            if is_pd_wanted:
+                self._engine.set_pd_leader(*self._directory.find_leader_again())
+            self._directory.scan(ranges, self._engine.learn)
+            for store in {*stores, *self._engine.stores_without_address()}:
+                self._engine.set_address(store, self._directory.address(store))
+        except (ClusterError, ValueError) as error:
+            return str(error)
+        return ""

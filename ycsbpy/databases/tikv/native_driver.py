@@ -1,0 +1,203 @@
+"""The native driver. It runs whole phases in ``ext/tikv/worker``, without the GIL.
+
+For scenarios and other workloads that need each result, a thread of the engine serves single calls (``call_engine``).
+The client in pure Python, which this driver extends, only opens the cluster and answers rare questions about locks.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.tikv.engine_helpers import CallEngine, TikvEngine
+from ycsbpy.databases.tikv.pd_client import read_pem
+from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.drivers import access as contract
+from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork, RecordForm
+from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.errors import DriverError
+from ycsbpy.processes.cpus import usable_cpus
+from ycsbpy.version import __version__
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy._native.calls import Caller
+    from ycsbpy._native.engine import Engine, OperationQueue
+    from ycsbpy._native.workload import OperationSource
+    from ycsbpy.config import TikvSettings
+
+__all__ = ["TikvNativeDriver"]
+
+_CLIENTS_PER_STORE = 8
+"""How many clients each thread has for each store, if the engine chooses the number of threads. With fewer, messages
+carry few commands, and an operation needs several times as much CPU."""
+
+
+class _TikvPath(NativePath):
+    def __init__(self, driver: TikvNativeDriver) -> None:
+        self._driver = driver
+
+    def obstacle(self, work: NativeWork) -> str:
+        if self._driver.settings.pessimistic:
+            return "the engine leaves the steps of pessimistic transactions to Python"
+        return ""
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=self._driver.field_names, names_in_values=True)
+
+    def phase_engine(
+        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+    ) -> NativeEngine:
+        driver = self._driver
+        start, end = map(driver.codec.key, table_range(table, b""))
+        engine = driver.new_engine(
+            source,
+            threads=threads or driver.threads,
+            clients_per_store=1 if driver.settings.native_threads else _CLIENTS_PER_STORE,
+            key_prefix=start,
+            key_end=end,
+            **plan,
+        )
+        return TikvEngine(engine, driver, table)
+
+    def call_engine(self, table: str, clients: int) -> NativeEngine:
+        return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
+
+    async def serve(self, engine: NativeEngine) -> None:
+        await self._driver.serve_with(engine)
+
+    def answers_waited_ns(self) -> int:
+        return self._driver.caller.waited_ns
+
+
+class TikvNativeDriver(TikvPythonDriver):
+    name: ClassVar[str] = "native"
+    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, native=_TikvPath)
+    reads_from_followers: ClassVar[bool] = True
+
+    _caller: Caller | None = None
+    _serving: CallEngine | None = None
+
+    @classmethod
+    def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
+        refused = dict(super().refusals(settings))
+        if find_spec("ycsbpy._native.engine") is None:
+            refused["tikv.driver"] = "the native engine is not built; reinstall ycsbpy"
+        elif settings.ca is not None and not _has_tls():
+            refused["tikv.ca"] = "native was built without OpenSSL, so it has no TLS; write tikv.driver=python"
+        return refused
+
+    @property
+    def column_family(self) -> str:
+        """The column family; empty for the default one."""
+        return "" if self.settings.cf == "default" else self.settings.cf
+
+    @property
+    def threads(self) -> int:
+        """The maximum number of OS threads of the engine."""
+        return self.settings.native_threads or usable_cpus()
+
+    @property
+    def tls(self) -> tuple[bytes, bytes, bytes]:
+        """The contents of the CA, certificate and key files; empty if they are not set."""
+        ca, cert, key = map(read_pem, (self.settings.ca, self.settings.cert, self.settings.key))
+        return ca or b"", cert or b"", key or b""
+
+    @property
+    def transactions(self) -> tuple[bool, bool, int] | None:
+        """The engine's settings for transactions; ``None`` for the raw API."""
+        settings = self.settings
+        return (settings.one_pc, settings.async_commit, settings.txn_retries) if settings.type == "txn" else None
+
+    # -- engines
+
+    def new_engine(self, source: OperationSource | OperationQueue | Caller, **plan: Any) -> Engine:
+        """Create an engine for this cluster. ``plan`` has its other arguments."""
+        from ycsbpy._native.engine import Engine
+
+        settings = self.settings
+        try:
+            return Engine(
+                source,
+                connections=0 if settings.chooses_connections else settings.conncount,
+                batch_limit=settings.batchsize,
+                timeout_ns=round(settings.timeout_seconds * NS_PER_SECOND),
+                column_family=self.column_family.encode(),
+                api_version=self.codec.api_version,
+                keyspace_id=self.codec.keyspace_id,
+                ttl=settings.ttl,
+                tls=self.tls,
+                transactions=self.transactions,
+                replica_read=settings.replica_read,
+                txn_timestamps=settings.txn_timestamps,
+                **plan,
+            )
+        except RuntimeError as error:  # certificates that OpenSSL does not take
+            raise DriverError(f"native: {error}") from None
+
+    # -- calls from Python
+
+    @property
+    def caller(self) -> Caller:
+        """Raises ``DriverError`` if the driver is not open."""
+        if self._caller is None:
+            from ycsbpy._native.calls import Caller
+
+            if self._pd is None:
+                raise self._not_open()
+            timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
+            self._caller = Caller(asyncio.get_running_loop(), contract, timeout_ns)
+        return self._caller
+
+    async def serve_with(self, engine: NativeEngine) -> None:
+        """Let this engine serve the ``caller`` from now on."""
+        before, self._serving = self._serving, CallEngine(engine, self.caller)
+        if before is not None:
+            await before.close()
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.Access:
+        from ycsbpy._native.calls import Access
+
+        start, end = map(self.codec.key, table_range(table, b""))
+        if self._serving is None:
+            self._serving = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
+        return Access(
+            self.caller,
+            start,
+            end,
+            is_txn=self.codec.is_txn,
+            atomic=atomic,
+            read_timestamps=read_timestamps,
+            ttl=self.settings.ttl,
+        )
+
+    async def _connect(self, key: bytes) -> None:
+        await super()._connect(key)
+        await (self.calls if self._transactions is None else self._transactions.regions).disconnect()
+
+    async def _disconnect(self) -> None:
+        if self._serving is not None:
+            await self._serving.close(at_once=self.caller.in_flight != 0)
+        if self._caller is not None:
+            self._caller.close("the driver was closed")
+        self._serving = self._caller = None
+        await super()._disconnect()
+
+    def describe(self) -> Mapping[str, str]:
+        connections = "1 to 16, by the clients" if self.settings.chooses_connections else self.settings.conncount
+        return {
+            **super().describe(),
+            "client": f"ycsbpy {__version__}",
+            "engine": f"native, up to {self.threads} OS threads, batches of up to {self.settings.batchsize}",
+            "connections per store": f"{connections}, but at least one for each OS thread",
+        }
+
+
+def _has_tls() -> bool:
+    from ycsbpy._native.engine import HAS_TLS
+
+    return HAS_TLS

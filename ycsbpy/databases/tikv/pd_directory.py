@@ -1,0 +1,330 @@
+"""Queries PD for the native and the Python driver: the Region of a key, its leader, and the addresses of stores.
+
+Regions are looked up by key (``GetRegion``), or many at once by ranges (``ScanRegions``, ``BatchScanRegions``).
+Addresses of stores are cached for a limited time, because they change when a store moves. Operations on known Regions
+do not need this module.
+"""
+
+from __future__ import annotations
+
+import socket
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
+from ycsbpy.databases.tikv.pd_client import Calls, PdAnswerError, PdClient, UnimplementedError, Unread
+from ycsbpy.errors import ClusterError, PropertyError
+from ycsbpy.proto import keyspacepb_pb2 as keyspacepb
+from ycsbpy.proto import metapb_pb2 as metapb
+from ycsbpy.proto import pdpb_pb2 as pdpb
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ycsbpy.config import TikvSettings
+
+__all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute"]
+
+_STORE_TTL_S = 1.0
+"""How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
+lookups of Regions."""
+_PROBE_S = 1.0
+_PROBES = 16
+"""The number of stores whose connections are tested at the same time."""
+_PAGE = 1024
+"""The maximum number of Regions in one answer."""
+_FEW = 16
+"""If PD does not accept several ranges in one call, up to this number of ranges are queried one by one. For more, one
+query covers everything from the first range to the last."""
+_RETRIES = 8
+"""How often PD repeats a split that fails, with growing pauses."""
+_SCATTER_GROUP = "ycsbpy"
+"""PD distributes the Regions of a group evenly, independently of other Regions."""
+_LOCAL = ("127.", "localhost:", "[::1]:")
+_TOMBSTONE = 2
+_REMOVED = 3
+
+
+class Peer(NamedTuple):
+    """One replica of a Region. ``role`` is a value of ``metapb.PeerRole``."""
+
+    id: int
+    store: int
+    role: int
+
+
+class RegionRoute(NamedTuple):
+    """What a client needs to send a request to a Region. An empty ``end`` is the end of all keys."""
+
+    id: int
+    start: bytes
+    end: bytes
+    conf_ver: int
+    version: int
+    peers: list[Peer]
+    leader_id: int
+    """The id of the peer that leads."""
+    addresses: dict[int, str]
+    """The address of each store that has one of the peers."""
+
+    @property
+    def leader(self) -> Peer:
+        return next(peer for peer in self.peers if peer.id == self.leader_id)
+
+
+class Disk(NamedTuple):
+    """The space of a store at its last heartbeat, in bytes. ``sharers`` stores use this same space."""
+
+    store: int
+    capacity: int
+    available: int
+    sharers: int = 1
+    address: str = ""
+    status_address: str = ""
+
+
+class _CachedAddress(NamedTuple):
+    address: str
+    asked_s: float
+
+
+class PdDirectory:
+    """What PD knows about Regions and stores. Its methods may be called from any thread. Keys are those of requests,
+    see ``KeyCodec``.
+
+    Raises ``ClusterError`` with a message of one line if PD cannot be reached or has no cluster, ``DriverError`` if a
+    certificate cannot be read, and ``PropertyError`` if the cluster excludes transactions.
+    """
+
+    def __init__(self, settings: TikvSettings, codec: KeyCodec | None = None, client: PdClient | None = None) -> None:
+        """Without a ``client``, the directory has its own."""
+        self._codec = codec or KeyCodec()
+        self.client = client or PdClient(settings)
+        self._is_own_client = client is None
+        self._calls = Calls()
+        self._call = partial(self.client.call, self._calls)
+        self._lock = threading.Lock()
+        self._stores: dict[int, _CachedAddress] = {}
+
+    def close(self) -> None:
+        """End the running calls of this directory and refuse later ones. They raise ``ClusterError``. A client that was
+        passed stays open."""
+        self._calls.cancel()
+        if self._is_own_client:
+            self.client.close()
+
+    def find_leader(self) -> None:
+        """Connect to PD's leader. The user may have given the address of another member."""
+        self._call("GetMembers", pdpb.GetMembersRequest(), pdpb.GetMembersResponse)
+
+    def find_leader_again(self) -> tuple[str, int]:
+        """Ask the members of PD who the leader is, although it was known. Return its address and the cluster's id."""
+        self.client.forget_leader()
+        return self.client.find_leader(self._calls), self.client.cluster_id
+
+    # ---- lookups
+
+    def region(self, key: bytes) -> RegionRoute | None:
+        """The Region that holds a key, with a leader that can be reached; ``None`` while there is no such leader."""
+        request = pdpb.GetRegionRequest(region_key=self._codec.to_pd(key))
+        answer = self._call("GetRegion", request, pdpb.GetRegionResponse)
+        if not answer.HasField("region") or not answer.leader.id:
+            return None
+        return self._route_to(answer.region, answer.leader)
+
+    def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
+        """Query PD for the Regions of sorted key ranges, and pass each answer to ``learn`` (see ``Engine.learn``). The
+        answers are not parsed in Python, because that would take seconds for 100,000 Regions."""
+        bounds = [(start and self._codec.to_pd(start), end and self._codec.to_pd(end)) for start, end in ranges]
+        if len(bounds) > 1:
+            try:
+                return self._scan_batches(bounds, learn)
+            except UnimplementedError:  # PD is older than 8.2
+                if len(bounds) > _FEW:
+                    (first_start, _), (_, last_end) = bounds[0], bounds[-1]
+                    bounds = [(first_start, last_end)]
+        for start, end in bounds:
+            self._scan_pages(start, end, learn)
+        return None
+
+    def _scan_batches(
+        self, bounds: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]
+    ) -> None:
+        for at in range(0, len(bounds), _PAGE):
+            request = pdpb.BatchScanRegionsRequest()
+            request.ranges.extend(pdpb.KeyRange(start_key=start, end_key=end) for start, end in bounds[at : at + _PAGE])
+            learn(self._call("BatchScanRegions", request, Unread).data, 2)
+
+    def _scan_pages(self, start: bytes, end: bytes, learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
+        count = _PAGE
+        while count >= _PAGE:
+            request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_PAGE)
+            count, start = learn(self._call("ScanRegions", request, Unread).data, 4)
+            if not start or (end and start >= end):
+                return
+
+    def bounds(self, start: bytes, count: int) -> list[tuple[bytes, bytes]]:
+        """The bounds of up to ``count`` Regions from that of ``start`` on. All keys have the form in which PD has
+        them."""
+        answer = self._call(
+            "ScanRegions", pdpb.ScanRegionsRequest(start_key=start, limit=count), pdpb.ScanRegionsResponse
+        )
+        return [(each.region.start_key, each.region.end_key) for each in answer.regions]
+
+    def gc_safe_point(self) -> int:
+        """The timestamp up to which old versions may be deleted; 0 if nobody has ever set it."""
+        return self._call("GetGCSafePoint", pdpb.GetGCSafePointRequest(), pdpb.GetGCSafePointResponse).safe_point
+
+    def disks(self) -> list[Disk]:
+        """The space of the stores that have reported it, except those that are being removed.
+
+        Stores on this machine with the same capacity share a disk, unless that is their setting ``capacity``. Then all
+        that they do not use themselves is available."""
+        disks, local = [], {}
+        for store in self.stores():
+            stats = self._call("GetStore", pdpb.GetStoreRequest(store_id=store.id), pdpb.GetStoreResponse).stats
+            if stats.capacity and not store.state:
+                disks.append(Disk(store.id, stats.capacity, stats.available, 1, store.address, store.status_address))
+                if store.address.startswith(_LOCAL) and stats.available + stats.used_size != stats.capacity:
+                    local[store.id] = stats.capacity
+        sharers = Counter(local.values())
+        return [disk._replace(sharers=sharers[disk.capacity]) if disk.store in local else disk for disk in disks]
+
+    def keyspace(self, name: str) -> int:
+        """The number of an enabled keyspace. Raises ``ClusterError`` if there is no keyspace of that name."""
+        request = keyspacepb.LoadKeyspaceRequest(name=name)
+        try:
+            answer = self.client.call(
+                self._calls, "LoadKeyspace", request, keyspacepb.LoadKeyspaceResponse, "keyspacepb.Keyspace"
+            )
+        except ClusterError as error:
+            if name == DEFAULT_KEYSPACE and isinstance(error, UnimplementedError):
+                return 0  # this PD is too old to have other keyspaces
+            raise ClusterError(f"keyspace {name}: {error}") from None
+        if answer.keyspace.state != keyspacepb.ENABLED:
+            state = keyspacepb.KeyspaceState.Name(answer.keyspace.state).lower()
+            raise ClusterError(f"keyspace {name} is {state}")
+        return answer.keyspace.id
+
+    def stores(self) -> Sequence[metapb.Store]:
+        """All TiKV stores that have not been removed. TiFlash stores get no operations."""
+        request = pdpb.GetAllStoresRequest(exclude_tombstone_stores=True)
+        stores = self._call("GetAllStores", request, pdpb.GetAllStoresResponse).stores
+        return [store for store in stores if not any(map(_is_tiflash, store.labels))]
+
+    def unreachable_stores(self) -> list[tuple[int, str]]:
+        """The stores that accept no connection, by id and address."""
+        stores = self.stores()
+        with ThreadPoolExecutor(_PROBES) as pool:
+            reachable = list(pool.map(_takes_connections, (store.address for store in stores)))
+        return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
+
+    def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
+        """The store that leads the Region of a key, if enough other voters accept connections to elect another one;
+        otherwise 0. With ``must_be_gone``, the leader itself must accept none."""
+        region = self.region(key)
+        if region is None:
+            return 0
+        leader = region.leader.store
+        voters = {peer.store for peer in region.peers if peer.role != metapb.Learner}
+        alive = {store for store, address in region.addresses.items() if _takes_connections(address)}
+        if len(voters & alive - {leader}) <= len(voters) // 2 or (must_be_gone and leader in alive):
+            return 0
+        return leader
+
+    def address(self, store_id: int) -> str:
+        """The address of a store; empty if it was removed or PD does not know it."""
+        now = time.monotonic()
+        with self._lock:
+            known = self._stores.get(store_id)
+        if known is not None and now - known.asked_s < _STORE_TTL_S:
+            return known.address
+        try:
+            answer = self.client.call(
+                self._calls, "GetStore", pdpb.GetStoreRequest(store_id=store_id), pdpb.GetStoreResponse
+            )
+        except PdAnswerError:
+            address = ""
+        else:
+            gone = answer.store.state == _TOMBSTONE or answer.store.node_state == _REMOVED
+            address = "" if gone else answer.store.address
+        with self._lock:
+            self._stores[store_id] = _CachedAddress(address, asked_s=now)
+        return address
+
+    def forget_stores(self) -> None:
+        """Query PD again for addresses, because one of them was wrong."""
+        with self._lock:
+            self._stores.clear()
+
+    # ---- changes
+
+    def split_regions(self, keys: Sequence[bytes], seconds: float) -> None:
+        """Split Regions at these keys, except where a Region begins already. After ``seconds``, some splits may be
+        missing."""
+        request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd, keys), retry_limit=_RETRIES)
+        self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
+
+    def scatter_regions(self, regions: Sequence[int], seconds: float) -> Sequence[int]:
+        """Ask PD to distribute Regions and their leaders over the stores. PD continues after it has answered. Return
+        those that it has refused. Its own retries would be useless: they see each Region as it was at the first try."""
+        request = pdpb.ScatterRegionRequest(regions_id=regions, group=_SCATTER_GROUP)
+        answer = self._call("ScatterRegion", request, pdpb.ScatterRegionResponse, seconds=seconds)
+        if answer.finished_percentage == 100:
+            return ()
+        return answer.failed_regions_id or regions  # old versions do not name them
+
+    def is_changing(self, region: int) -> bool:
+        """Whether PD is moving replicas or the leader of a Region."""
+        try:
+            answer = self.client.call(
+                self._calls, "GetOperator", pdpb.GetOperatorRequest(region_id=region), pdpb.GetOperatorResponse
+            )
+        except PdAnswerError:  # there is no operator
+            return False
+        return answer.status == pdpb.RUNNING
+
+    def _route_to(self, region: metapb.Region, leader: metapb.Peer) -> RegionRoute | None:
+        addresses = {}
+        for peer in region.peers:
+            address = self.address(peer.store_id)
+            if address:
+                addresses[peer.store_id] = address
+            elif peer.store_id == leader.store_id:
+                return None
+        epoch = region.region_epoch
+        try:
+            start, end = self._codec.from_pd(region.start_key), self._codec.from_pd(region.end_key)
+        except ValueError as error:
+            if self._codec.is_txn and not self._codec.api_version:
+                reason = "this cluster has Regions that were split at raw keys, so transactions are impossible"
+                raise PropertyError("tikv.type", f"{reason}; write raw or use another cluster") from None
+            reason = f"Region {region.id} begins or ends at a key that is not encoded ({error})"
+            raise ClusterError(f"{reason}; if the cluster has API V1, write -p tikv.apiversion=V1") from None
+        return RegionRoute(
+            id=region.id,
+            start=start,
+            end=end,
+            conf_ver=epoch.conf_ver,
+            version=epoch.version,
+            peers=[Peer(peer.id, peer.store_id, int(peer.role)) for peer in region.peers],
+            leader_id=leader.id,
+            addresses=addresses,
+        )
+
+
+def _is_tiflash(label: metapb.StoreLabel) -> bool:
+    return label.key == "engine" and label.value.startswith("tiflash")
+
+
+def _takes_connections(address: str) -> bool:
+    host, _, port = address.rpartition(":")
+    try:
+        socket.create_connection((host.strip("[]"), int(port)), _PROBE_S).close()
+    except (OSError, ValueError):
+        return False
+    return True

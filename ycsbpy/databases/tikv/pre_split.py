@@ -1,0 +1,118 @@
+"""Splits a table into Regions and distributes them over the stores, before records are loaded.
+
+A new table is one Region on one store. Without splits, that store gets all writes until the Region has grown and PD has
+moved its parts.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.drivers.rowcodec import record_key
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.observe.pd_http import PdHttp, answer_or
+from ycsbpy.observe.snapshot import wanted_voters
+from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.wording import counted
+from ycsbpy.workload.boundaries import SCATTER_S, check_load_keys, region_boundaries, suggested_regions
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ycsbpy.databases.tikv.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.pd_directory import PdDirectory
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["check_pre_split", "pre_split", "split_and_scatter"]
+
+_OPERATORS_S = 10.0
+_PAUSE_S = 0.2
+_SCATTER_RETRIES = 6
+
+
+def check_pre_split(workload: Workload, driver: type[DriverBase]) -> None:
+    """Raise ``NotSupportedError`` for a workload or a driver with which no table can be split."""
+    if not issubclass(driver, TikvPythonDriver):
+        raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")
+    check_load_keys(workload)
+
+
+async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) -> str:
+    """Split the table of a workload, and return one line about the result. With 0 ``regions``, the number depends on
+    the records and the stores."""
+    pd = PdHttp(driver.settings.pd, tls=driver.settings.tls_files)
+    directory = driver.directory()
+
+    def split() -> str:
+        stores = len(directory.stores())
+        keys = region_boundaries(workload, regions or suggested_regions(workload, stores))
+        first, *boundaries = (driver.codec.key(record_key(workload.table, key)) for key in (b"", *keys))
+        if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
+            made = counted(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
+            return (
+                f"split the table into {made}; PD moves none, with {counted(stores, 'store')} for {replicas} replicas"
+            )
+        return split_and_scatter(directory, first, boundaries)
+
+    try:
+        return await to_its_end(split, cancel=directory.close)
+    finally:
+        directory.close()
+
+
+def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]) -> int:
+    """Split Regions that lack replicas. ``SplitRegions`` would wait a minute for these, and then give up. Return at how
+    many boundaries a Region begins."""
+    deadline, asked = time.monotonic() + _OPERATORS_S, set[int]()
+    while True:
+        missing = defaultdict(list)
+        for key in boundaries:
+            if (region := directory.region(key)) is None or region.start != key:
+                missing[0 if region is None else region.id].append(codec.to_pd(key).hex())
+        if not missing or time.monotonic() > deadline:
+            return len(boundaries) - sum(map(len, missing.values()))
+        for region_id in missing.keys() - asked - {0}:
+            with suppress(ClusterError):  # the Region has another operator
+                pd.start_operator("split-region", region_id, policy="usekey", keys=missing[region_id])
+                asked.add(region_id)
+        time.sleep(_PAUSE_S)
+
+
+def split_and_scatter(
+    directory: PdDirectory,
+    first_key: bytes,
+    boundaries: Sequence[bytes],
+    *,
+    seconds: float = SCATTER_S,
+    sleep: Callable[[float], object] = time.sleep,
+) -> str:
+    """Split at the boundaries and let PD distribute the Regions. Wait until PD has finished, at most ``seconds``.
+
+    The keys are those of requests. Return one line about the result, also if it is incomplete, because a load works
+    with any distribution. Raises ``ClusterError`` if PD cannot be reached or refuses.
+    """
+    deadline = time.monotonic() + seconds
+    starts = {key: region.start for key in boundaries if (region := directory.region(key)) is not None}
+    if missing := [key for key in boundaries if starts.get(key) != key]:
+        directory.split_regions(missing, seconds)
+    regions = {region.id for key in (first_key, *boundaries) if (region := directory.region(key)) is not None}
+    refused = directory.scatter_regions(sorted(regions), seconds)
+    for attempt in range(_SCATTER_RETRIES):  # PD refuses a new Region until its replicas have caught up
+        if not refused or time.monotonic() > deadline:
+            break
+        sleep(_PAUSE_S * 2**attempt)
+        refused = directory.scatter_regions(refused, seconds)
+    moving = regions
+    while moving := {region for region in moving if directory.is_changing(region)}:
+        if time.monotonic() > deadline:
+            return f"PD is still distributing {len(moving):,} of {counted(len(regions), 'Region')} of the table"
+        sleep(_PAUSE_S)
+    planned = len(boundaries) + 1
+    only = f" instead of {planned:,} (PD does not split Regions that lack replicas)" if len(regions) < planned else ""
+    result = "but PD refused to move some of them" if refused else "distributed over the stores"
+    return f"split the table into {counted(len(regions), 'Region')}{only}, {result}"

@@ -1,0 +1,168 @@
+"""The driver in pure Python, on grpcio (``raw_calls``, ``txn``). It supports every version of CPython and every
+property.
+
+An operation needs about a hundred times the CPU time of the native engine. ``tikv.driver=auto`` uses this driver if the
+native engine is not built.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from typing import TYPE_CHECKING, ClassVar
+
+from ycsbpy.databases.tikv.data_kind import check_data_kind
+from ycsbpy.databases.tikv.driver import TikvDriver
+from ycsbpy.databases.tikv.errors import Failure, Proof, snake_case
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
+from ycsbpy.databases.tikv.pd_client import PdClient, credentials
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.databases.tikv.txn.client import TxnClient
+from ycsbpy.databases.tikv.txn.commit import CommitOptions
+from ycsbpy.databases.tikv.txn.lock_thread import LockThread
+from ycsbpy.errors import DriverError
+from ycsbpy.version import __version__
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.clock import Clock
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.lock_questions import LockResolver
+    from ycsbpy.drivers.access import Access
+
+__all__ = ["TikvPythonDriver", "check_table", "new_calls"]
+
+_API_VERSIONS = {"V1": 0, "V1TTL": 0, "V2": 2}
+"""The API version to set in requests. Clusters with V1TTL accept only requests with V1."""
+
+_PROBE_SECONDS = 3.0
+
+
+def new_calls(
+    settings: TikvSettings, codec: KeyCodec, connections: int = 1, directory: PdDirectory | None = None
+) -> RawCalls:
+    """A client of the cluster in ``settings``, not connected yet. It closes the directory at the end.
+
+    Raises ``DriverError`` if a certificate cannot be read.
+    """
+    return RawCalls(
+        directory or PdDirectory(settings, codec),
+        codec,
+        credentials(settings),
+        column_family="" if settings.cf == "default" else settings.cf,
+        ttl=settings.ttl,
+        connections=connections,
+    )
+
+
+async def check_table(settings: TikvSettings, table: str, client: PdClient | None = None) -> None:
+    """Raise ``PropertyError`` if the table has raw data although ``settings`` want transactions, or the other way
+    round. A ``client`` of PD that is passed stays open."""
+    if settings.apiversion != "V1" or settings.cf != "default":
+        return
+    calls = new_calls(settings, KeyCodec(), directory=PdDirectory(settings, KeyCodec(), client))
+    deadline = asyncio.get_running_loop().time() + min(_PROBE_SECONDS, settings.timeout_seconds)
+    try:
+        await check_data_kind(calls, table, deadline, is_txn=settings.type == "txn")
+    finally:
+        await calls.close()
+
+
+class TikvPythonDriver(TikvDriver):
+    name: ClassVar[str] = "python"
+    package: ClassVar[str] = "ycsbpy"
+    batches: ClassVar[bool] = True
+
+    def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
+        super().__init__(settings, fields, table, clock)
+        self._calls: RawCalls | None = None
+        self._transactions: TxnClient | None = None
+        self._pd: PdClient | None = None
+        self.codec = KeyCodec(_API_VERSIONS[settings.apiversion], is_txn=settings.type == "txn")
+        """Its prefix contains the keyspace's number after ``open``."""
+
+    def describe(self) -> Mapping[str, str]:
+        facts = {**super().describe(), "client": f"ycsbpy {__version__}, Python"}
+        if self.codec.api_version:
+            facts["keyspace"] = f"{self.settings.keyspace} ({self.codec.keyspace_id})"
+        return facts
+
+    async def _connect(self, key: bytes) -> None:
+        self._pd = PdClient(self.settings)
+        directory = self.directory()
+        await asyncio.to_thread(directory.find_leader)  # fails at once if PD refuses the connection
+        if self.codec.api_version:
+            number = await asyncio.to_thread(directory.keyspace, self.settings.keyspace)
+            self.codec = replace(self.codec, keyspace_id=number)
+        seconds = min(_PROBE_SECONDS, self.settings.timeout_seconds)
+        deadline = asyncio.get_running_loop().time() + seconds
+        try:
+            if self.codec.is_txn:
+                self._transactions = self._new_transactions()
+                await (await self._transactions.begin(deadline)).get(key)
+            else:
+                self._calls = new_calls(self.settings, self.codec, self.settings.conncount, self.directory())
+                await self._calls.get(key, deadline)
+        except CallFailed as error:  # an earlier failure explains more than the timeout that followed it
+            raise CallFailed([each for each in error.failures if each.name != "timeout"] or error.failures) from None
+        await check_table(self.settings, self._table, self._pd)
+
+    def use_reserve(self) -> None:
+        """Let the transactions of this open driver write to disks that are almost full, as ``drop`` must."""
+        if self._transactions is not None:
+            self._transactions.regions.may_use_reserve = True
+
+    def lock_resolver(self) -> LockResolver:
+        """What answers the native engine's questions about transactions. The caller must close it."""
+        return LockThread(self._new_transactions)
+
+    async def _disconnect(self) -> None:
+        calls, self._calls = self._calls, None
+        if calls is not None:
+            await calls.close()
+        transactions, self._transactions = self._transactions, None
+        if transactions is not None:
+            await transactions.close()
+        pd, self._pd = self._pd, None
+        if pd is not None:
+            pd.close()
+
+    def directory(self) -> PdDirectory:
+        """Create a directory for this driver's keys, on the connection of the driver. The caller must close it."""
+        return PdDirectory(self.settings, self.codec, self._pd)
+
+    @property
+    def calls(self) -> RawCalls:
+        """The client itself. Raises ``DriverError`` if the driver is not open."""
+        if self._calls is None:
+            raise self._not_open()
+        return self._calls
+
+    def _not_open(self) -> DriverError:
+        return DriverError(f"{self.name}: the driver is not open")
+
+    def _new_transactions(self) -> TxnClient:
+        if self._pd is None:
+            raise self._not_open()
+        return TxnClient(
+            self.directory(),
+            self.codec,
+            credentials(self.settings),
+            self._pd,
+            options=CommitOptions(self.settings.async_commit, self.settings.one_pc, self.settings.txn_timestamps),
+            connections=self.settings.conncount,
+        )
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        seconds = self.settings.timeout_seconds
+        if self._transactions is None:
+            return RawAccess(self.calls, table, seconds, atomic=atomic)
+        return TxnAccess(self._transactions, table, seconds, read_timestamps=read_timestamps)
+
+    def failure(self, error: Exception) -> Failure:
+        if isinstance(error, CallFailed):
+            return error.failures[-1]
+        return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))

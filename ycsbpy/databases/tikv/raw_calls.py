@@ -1,0 +1,186 @@
+"""A client of TiKV's raw interface in pure Python, on grpcio.
+
+It supports every version of the storage API, column families, times to live and TLS.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.errors import store_failure
+from ycsbpy.databases.tikv.region_calls import MOST_SCANNED, Call, CallFailed, RegionCalls
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    import grpc
+
+    from ycsbpy.databases.tikv.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.pd_directory import PdDirectory
+
+__all__ = ["CallFailed", "RawCalls"]
+
+
+class RawCalls(RegionCalls):
+    """A client for one cluster and one event loop. Keys do not include the keyspace's prefix. A ``deadline`` is a time
+    on the event loop's clock."""
+
+    def __init__(
+        self,
+        directory: PdDirectory,
+        codec: KeyCodec,
+        credentials: grpc.ChannelCredentials | None,
+        *,
+        column_family: str = "",
+        ttl: int = 0,
+        connections: int = 1,
+    ) -> None:
+        """``connections`` is the number of connections to each store. Calls use them in turn."""
+        super().__init__(directory, codec, credentials, connections)
+        self._family = column_family
+        self._ttl = ttl
+
+    # ---- calls; all raise ``CallFailed``
+
+    async def get(self, key: bytes, deadline: float) -> bytes | None:
+        """Return the value; ``None`` if the key does not exist."""
+        call = Call("RawGet", kvrpcpb.RawGetResponse, lambda: kvrpcpb.RawGetRequest(key=whole, cf=self._family))
+        whole = self.codec.key(key)
+        answer = await self.run(call, whole, deadline)
+        return None if answer.not_found else answer.value
+
+    async def put(
+        self, key: bytes, value: bytes, deadline: float, *, ttl: int | None = None, atomic: bool = False
+    ) -> None:
+        """Write a value."""
+        whole = self.codec.key(key)
+
+        def request() -> kvrpcpb.RawPutRequest:
+            return kvrpcpb.RawPutRequest(key=whole, value=value, ttl=self._life(ttl), cf=self._family, for_cas=atomic)
+
+        await self.run(Call("RawPut", kvrpcpb.RawPutResponse, request, write=True), whole, deadline)
+
+    async def delete(self, key: bytes, deadline: float, *, atomic: bool = False) -> None:
+        """Delete a key. This also succeeds if the key does not exist."""
+        whole = self.codec.key(key)
+
+        def request() -> kvrpcpb.RawDeleteRequest:
+            return kvrpcpb.RawDeleteRequest(key=whole, cf=self._family, for_cas=atomic)
+
+        await self.run(Call("RawDelete", kvrpcpb.RawDeleteResponse, request, write=True), whole, deadline)
+
+    async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]:
+        """Return the values of the keys that exist."""
+        values: dict[bytes, bytes] = {}
+
+        async def get(group: Sequence[bytes]) -> None:
+            call = Call(
+                "RawBatchGet",
+                kvrpcpb.RawBatchGetResponse,
+                lambda: kvrpcpb.RawBatchGetRequest(keys=group, cf=self._family),
+                last=group[-1],
+            )
+            answer = await self.run(call, group[0], deadline)
+            values.update(self._read(answer.pairs))
+
+        await self.by_region(map(self.codec.key, keys), get)
+        return values
+
+    async def put_many(
+        self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None = None, atomic: bool = False
+    ) -> None:
+        """Write all pairs. If this fails, some may have been written."""
+        values = {self.codec.key(key): value for key, value in pairs.items()}
+        life = self._life(ttl)
+
+        async def put(group: Sequence[bytes]) -> None:
+            def request() -> kvrpcpb.RawBatchPutRequest:
+                made = kvrpcpb.RawBatchPutRequest(
+                    cf=self._family, ttl=life, ttls=[life] if life else [], for_cas=atomic
+                )
+                made.pairs.extend(kvrpcpb.KvPair(key=key, value=values[key]) for key in group)
+                return made
+
+            call = Call("RawBatchPut", kvrpcpb.RawBatchPutResponse, request, write=True, last=group[-1])
+            await self.run(call, group[0], deadline)
+
+        await self.by_region(values, put, size=lambda key: len(key) + len(values[key]))
+
+    async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool = False) -> None:
+        """Delete all keys. If this fails, some may have been deleted."""
+
+        async def delete(group: Sequence[bytes]) -> None:
+            call = Call(
+                "RawBatchDelete",
+                kvrpcpb.RawBatchDeleteResponse,
+                lambda: kvrpcpb.RawBatchDeleteRequest(keys=group, cf=self._family, for_cas=atomic),
+                write=True,
+                last=group[-1],
+            )
+            await self.run(call, group[0], deadline)
+
+        await self.by_region(map(self.codec.key, keys), delete)
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None = None
+    ) -> tuple[bool, bytes | None]:
+        """Write a value if the key has the expected one. Return whether it had, and the value before."""
+        whole = self.codec.key(key)
+        request = partial(
+            kvrpcpb.RawCASRequest,
+            key=whole,
+            value=value,
+            previous_not_exist=expected is None,
+            previous_value=expected,
+            cf=self._family,
+            ttl=self._life(ttl),
+        )
+        answer = await self.run(Call("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), whole, deadline)
+        return answer.succeed, None if answer.previous_not_exist else answer.previous_value
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[tuple[bytes, bytes]]:
+        """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
+        start, end = self.codec.key(start), self.codec.key(end)
+        pairs: list[tuple[bytes, bytes]] = []
+        while len(pairs) < count and start < end:
+            request = partial(
+                kvrpcpb.RawScanRequest,
+                start_key=end if reverse else start,
+                end_key=start if reverse else end,
+                limit=min(count - len(pairs), MOST_SCANNED),
+                cf=self._family,
+                reverse=reverse,
+                key_only=keys_only,
+            )
+            call = Call("RawScan", kvrpcpb.RawScanResponse, request)
+            answer, rest = await self.run_scan(call, start, end, deadline, reverse=reverse)
+            pairs += self._read(answer.kvs)
+            if len(answer.kvs) == MOST_SCANNED:  # the Region may have more
+                last = answer.kvs[-1].key
+                rest = (start, last) if reverse else (last + b"\0", end)
+            start, end = rest
+        return pairs
+
+    async def first_key(self, start: bytes, end: bytes, deadline: float, *, family: str = "") -> bytes | None:
+        """Return the first key of a range in the Region of ``start``, in one of TiKV's column families."""
+        call = Call(
+            "RawScan",
+            kvrpcpb.RawScanResponse,
+            lambda: kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=1, key_only=True, cf=family),
+        )
+        answer = await self.run(call, start, deadline)
+        return next((pair.key for pair in answer.kvs if start <= pair.key < end), None)
+
+    def _life(self, ttl: int | None) -> int:
+        return self._ttl if ttl is None else ttl
+
+    def _read(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:
+        """Raises ``CallFailed`` if the store could not read one of the records, for example from a damaged file."""
+        for pair in pairs:
+            if pair.HasField("error"):
+                raise CallFailed([store_failure(pair.error.abort or str(pair.error))])
+            yield pair.key.removeprefix(self.codec.prefix), pair.value

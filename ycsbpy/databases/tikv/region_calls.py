@@ -1,0 +1,410 @@
+"""Calls to the stores that lead Regions: the cache of Regions, retries and connections, on grpcio.
+
+A call takes the Region of its key from a cache or asks PD for it. Reads are retried until their deadline. A write is
+retried only while every earlier attempt is known not to have been applied (``errors``). So an acknowledged write
+was applied once, and a write that ends in ``CallFailed`` may have been applied if one of its failures proves nothing.
+
+If a store does not answer, PD is asked for new leaders. As soon as another store leads the Region, the attempt ends. A
+write waits longer, because it cannot be repeated, and a slow store still answers it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import bisect
+import random
+from collections import deque
+from contextlib import suppress
+from itertools import chain
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+import grpc
+from google.protobuf.message import Message
+
+from ycsbpy.databases.tikv.errors import (
+    UNREACHABLE_PD,
+    Failure,
+    Proof,
+    failure_by_status,
+    region_failure,
+    store_failure,
+)
+from ycsbpy.databases.tikv.pd_client import CHANNEL_OPTIONS, PdAnswerError
+from ycsbpy.errors import ClusterError
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+from ycsbpy.proto import metapb_pb2 as metapb
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable, Sequence
+
+    from ycsbpy.databases.tikv.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
+
+__all__ = ["MOST_SCANNED", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
+
+Answer = TypeVar("Answer", bound=Message)
+
+MOST_SCANNED = 10_240
+"""The most rows that one request asks for. For a transactional scan, a store allocates room for all of them at once,
+and ends if it cannot."""
+
+_FIRST_PAUSE_S = 0.002
+_LONGEST_PAUSE_S = 0.5
+_BUSY = frozenset({"server_is_busy", "disk_full"})
+_BUSY_PAUSE_S = 0.1
+_LATE_S = 1.0
+"""PD is asked for a new leader after this time without an answer, and again after each further such time."""
+_WRITE_S = 4.0
+"""A write waits for its answer at least this long, even if another store leads the Region by now."""
+_SILENT = Failure("store_silent", Proof.NOTHING, "the store did not answer, and another one leads by now")
+_GROUP = 512
+"""The maximum number of keys in one request."""
+_GROUP_BYTES = 2**20
+"""The maximum size of a request with several keys. A write is one log entry, for which TiKV allows 8 MiB. That of a
+transaction has each key several times."""
+
+
+class CallFailed(Exception):  # noqa: N818  it describes the outcome and need not be an error
+    """A call failed, also after retries. ``failures`` has the errors of all attempts, in order."""
+
+    def __init__(self, failures: list[Failure]) -> None:
+        super().__init__(failures[-1].name)
+        self.failures = failures
+
+
+class KeysSplitError(Exception):
+    """The keys of a call are no longer in one Region. ``end`` is the end of the Region that holds the first key."""
+
+    def __init__(self, end: bytes) -> None:
+        super().__init__(end)
+        self.end = end
+
+
+class Call(Generic[Answer]):
+    """A call of one method of a store. ``request`` creates the message; its context is completed here. ``last`` is the
+    last key if there are several. A ``write`` is not repeated if it may have been applied."""
+
+    def __init__(
+        self,
+        method: str,
+        answer: type[Answer],
+        request: Callable[[], Any],
+        *,
+        write: bool = False,
+        last: bytes = b"",
+    ) -> None:
+        self.last = last
+        self.below = b""
+        """For a reverse scan: it needs the Region with the last keys below this one."""
+        self.method = method
+        self.answer = answer
+        self.request = request
+        self.write = write
+        self.failures: list[Failure] = []
+        """The errors of all attempts that failed, in order, also if a later one got an answer."""
+
+    @property
+    def may_have_run(self) -> bool:
+        """Whether one of the failed attempts may have taken effect."""
+        return any(failure.proof is Proof.NOTHING for failure in self.failures)
+
+
+class _Attempt:
+    """A request that was sent to the leader of a key's Region."""
+
+    def __init__(self, rpc: Any, key: bytes, store_id: int, waits_until: float) -> None:
+        self.rpc = rpc
+        self.key = key
+        self.store_id = store_id
+        self.waits_until = waits_until
+        self.is_given_up = False
+
+
+class RegionCalls:
+    """Calls to one cluster on one event loop. Keys are those of requests (``KeyCodec.key``). A ``deadline`` is a time
+    on the event loop's clock."""
+
+    def __init__(
+        self, directory: PdDirectory, codec: KeyCodec, credentials: grpc.ChannelCredentials | None, connections: int = 1
+    ) -> None:
+        """``connections`` is the number of connections to each store. Calls use them in turn."""
+        self.codec = codec
+        self.answers = 0
+        """The number of calls that were answered."""
+        self.may_use_reserve = False
+        """Whether transactions may write to a store whose disk is almost full."""
+        self._directory = directory
+        self._credentials = credentials
+        self._starts: list[bytes] = []
+        self._regions: dict[bytes, RegionRoute] = {}
+        self._lookup: asyncio.Task[RegionRoute | None] | None = None
+        self._late: set[_Attempt] = set()
+        self._search: asyncio.Task[None] | None = None
+        self._connections = connections
+        self._channels: dict[str, deque[grpc.aio.Channel]] = {}
+
+    async def close(self) -> None:
+        """Close all connections, including those to PD."""
+        for task in (self._lookup, self._search):
+            if task is not None:
+                task.cancel()
+        await self.disconnect()
+        self._directory.close()
+
+    async def disconnect(self) -> None:
+        """Close the connections to stores. A later call opens new ones."""
+        channels, self._channels = self._channels, {}
+        for channel in chain.from_iterable(channels.values()):
+            await channel.close()
+
+    # ---- attempts
+
+    async def by_region(
+        self,
+        keys: Iterable[bytes],
+        call: Callable[[Sequence[bytes]], Awaitable[None]],
+        *,
+        size: Callable[[bytes], int] = len,
+        enough: int = _GROUP_BYTES,
+    ) -> None:
+        """Run a call for groups of sorted keys in parallel. ``size`` gives the bytes of a key with its value. A group
+        ends when it has ``enough`` bytes, or before it gets too large. If its keys are in several Regions, it is split.
+        """
+
+        async def call_group(group: Sequence[bytes]) -> None:
+            try:
+                await call(group)
+            except KeysSplitError as error:
+                cut = bisect.bisect_left(group, error.end)
+                await all_of(group[:cut], group[cut:])
+
+        async def all_of(*groups: Sequence[bytes]) -> None:
+            """Wait for all groups, even if one fails, so that no write is still running when this raises."""
+            for ended in await asyncio.gather(*map(call_group, groups), return_exceptions=True):
+                if ended is not None:
+                    raise ended
+
+        groups: list[list[bytes]] = []
+        filled = 0
+        for key in sorted(set(keys)):
+            more = size(key)
+            if not groups or len(groups[-1]) == _GROUP or filled >= enough or filled + more > _GROUP_BYTES:
+                groups.append([])
+                filled = 0
+            groups[-1].append(key)
+            filled += more
+        await all_of(*groups)
+
+    async def run(self, call: Call[Answer], key: bytes, deadline: float) -> Answer:
+        answer, _ = await self.run_with_region(call, key, deadline)
+        return answer
+
+    async def run_scan(
+        self, call: Call[Answer], start: bytes, end: bytes, deadline: float, *, reverse: bool
+    ) -> tuple[Answer, tuple[bytes, bytes]]:
+        """Scan the first Region of a range, or the last one. Return the answer, and the range without that Region."""
+        if not reverse:
+            answer, region = await self.run_with_region(call, start, deadline)
+            return answer, (region.end or end, end)
+        call.below = end
+        near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
+        answer, region = await self.run_with_region(call, near, deadline)
+        return answer, (start, region.start)
+
+    async def run_with_region(self, call: Call[Answer], key: bytes, deadline: float) -> tuple[Answer, RegionRoute]:
+        """Return the answer and the Region that gave it."""
+        loop = asyncio.get_running_loop()
+        failures = call.failures
+        pause = _FIRST_PAUSE_S
+        while True:
+            outcome: Answer | Failure
+            region: RegionRoute | None = None
+            try:
+                async with asyncio.timeout_at(deadline):
+                    region = await self._locate(key)
+                if region is None:
+                    outcome = Failure("no_region", Proof.ATTEMPT_DEAD, "PD knows no leader of the Region")
+                elif call.below > region.end > b"":
+                    key = region.end
+                    continue
+                elif call.last >= region.end > b"":
+                    raise KeysSplitError(region.end)
+                else:
+                    outcome = await self._attempt(call, key, region, deadline - loop.time())
+            except PdAnswerError as error:
+                outcome = Failure(error.name.lower(), Proof.ATTEMPT_DEAD, str(error))
+            except ClusterError as error:
+                outcome = UNREACHABLE_PD._replace(detail=str(error))
+            except TimeoutError:  # while waiting for PD
+                outcome = Failure("timeout", Proof.ATTEMPT_DEAD)
+            if not isinstance(outcome, Failure):
+                assert region is not None
+                self.answers += 1
+                return outcome, region
+            failures.append(outcome)
+            final = outcome.proof is Proof.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
+            wait = (0.5 + random.random() / 2) * max(pause, _BUSY_PAUSE_S if outcome.name in _BUSY else 0.0)  # noqa: S311
+            if final or (call.write and outcome.proof is Proof.NOTHING) or loop.time() + wait >= deadline:
+                raise CallFailed(failures)
+            await asyncio.sleep(wait)
+            pause = min(2 * pause, _LONGEST_PAUSE_S)
+
+    async def _attempt(self, call: Call[Answer], key: bytes, region: RegionRoute, seconds: float) -> Answer | Failure:
+        peer_id, store_id, role = region.leader
+        message = call.request()
+        if isinstance(message, kvrpcpb.ScanRequest):  # stores refuse a scan that goes beyond its Region
+            end = message.end_key
+            message.end_key = max(end, region.start) if message.reverse else min(end, region.end or end)
+        message.context.MergeFrom(
+            kvrpcpb.Context(
+                region_id=region.id,
+                region_epoch=metapb.RegionEpoch(conf_ver=region.conf_ver, version=region.version),
+                peer=metapb.Peer(id=peer_id, store_id=store_id, role=metapb.PeerRole.Name(role)),
+                max_execution_duration_ms=max(1, round(seconds * 1000)),
+                api_version=kvrpcpb.APIVersion.Name(self.codec.api_version),
+                keyspace_id=self.codec.keyspace_id,
+            )
+        )
+        if self.may_use_reserve:
+            message.context.disk_full_opt = kvrpcpb.AllowedOnAlmostFull
+        stub: Any = self._channel(region.addresses[store_id]).unary_unary(
+            f"/tikvpb.Tikv/{call.method}",
+            request_serializer=lambda message: message.SerializeToString(),
+            response_deserializer=call.answer.FromString,
+        )
+        waits_until = asyncio.get_running_loop().time() + (_WRITE_S if call.write else 0.0)
+        try:
+            answer = await self._answer(
+                _Attempt(stub(message, timeout=max(0.001, seconds)), key, store_id, waits_until)
+            )
+        except grpc.aio.AioRpcError as error:
+            self._forget(key)
+            self._directory.forget_stores()
+            return failure_by_status(error.code().name, error.details() or "")
+        if answer is None:
+            return _SILENT
+        if answer.HasField("region_error"):
+            return self._learn(key, region, answer.region_error)
+        text = getattr(answer, "error", "")
+        if text and isinstance(text, str):  # transactional answers have a KeyError here, which the caller reads
+            return store_failure(text)
+        parsed: Answer = answer
+        return parsed
+
+    async def _answer(self, attempt: _Attempt) -> Any:
+        """Wait for the answer. Return ``None`` if there is none and another store leads the Region by now."""
+        timer = asyncio.get_running_loop().call_later(_LATE_S, self._note_late, attempt)
+        try:
+            return await attempt.rpc
+        except asyncio.CancelledError:
+            task = asyncio.current_task()
+            if not attempt.is_given_up or (task is not None and task.cancelling()):
+                raise
+            return None
+        finally:
+            timer.cancel()
+            self._late.discard(attempt)
+
+    def _note_late(self, attempt: _Attempt) -> None:
+        self._late.add(attempt)
+        if self._search is None or self._search.done():
+            self._search = asyncio.create_task(self._find_new_leaders())
+
+    async def _find_new_leaders(self) -> None:
+        """While there are late attempts, ask PD who leads their Regions, and give up those that another store leads."""
+        loop = asyncio.get_running_loop()
+        while self._late:
+            asked = set()
+            for attempt in tuple(self._late):
+                region = self._cached_region(attempt.key)
+                if region is None or (region.leader.store == attempt.store_id and region.id not in asked):
+                    with suppress(ClusterError):
+                        await self._ask(attempt.key)
+                    region = self._cached_region(attempt.key)
+                if region is None:
+                    continue
+                asked.add(region.id)
+                if region.leader.store != attempt.store_id and loop.time() >= attempt.waits_until:
+                    attempt.is_given_up = True
+                    attempt.rpc.cancel()
+            await asyncio.sleep(_LATE_S)
+
+    def _learn(self, key: bytes, region: RegionRoute, error: Any) -> Failure:
+        """Remove the Region from the cache. If the error names a new leader whose address is known, store that leader
+        instead."""
+        self._forget(key)
+        if error.HasField("not_leader") and any(
+            peer.id == error.not_leader.leader.id and peer.store in region.addresses for peer in region.peers
+        ):
+            self._keep(region._replace(leader_id=error.not_leader.leader.id))
+        kinds = [field.name for field, _ in error.ListFields() if field.name != "message"]
+        return region_failure(kinds[0] if len(kinds) == 1 else "", error.message)
+
+    # ---- Regions
+
+    async def _locate(self, key: bytes) -> RegionRoute | None:
+        """Return the Region of a key, or ``None`` if PD knows no leader of it.
+
+        Only one query to PD runs at a time. Other calls wait for its answer, because it is often the one that they
+        need.
+        """
+        while (region := self._cached_region(key)) is None:
+            is_first = self._lookup is None
+            lookup = self._lookup or self._begin_lookup(key)
+            await asyncio.wait([lookup])
+            found = lookup.result()  # raises the error of PD's client for every waiting call
+            if is_first:
+                return found  # another call may have removed it from the cache by now
+        return region
+
+    def _begin_lookup(self, key: bytes) -> asyncio.Task[RegionRoute | None]:
+        def ended(task: asyncio.Task[RegionRoute | None]) -> None:
+            self._lookup = None
+            if not task.cancelled():
+                task.exception()  # prevents asyncio's warning if no call is waiting any more
+
+        self._lookup = asyncio.create_task(self._ask(key))
+        self._lookup.add_done_callback(ended)
+        return self._lookup
+
+    def _cached_region(self, key: bytes) -> RegionRoute | None:
+        place = bisect.bisect_right(self._starts, key) - 1
+        if place >= 0:
+            known = self._regions[self._starts[place]]
+            if not known.end or key < known.end:
+                return known
+        return None
+
+    async def _ask(self, key: bytes) -> RegionRoute | None:
+        region = await asyncio.to_thread(self._directory.region, key)
+        if region is not None:
+            self._forget(key)
+            self._keep(region)
+        return region
+
+    def _keep(self, region: RegionRoute) -> None:
+        if region.start not in self._regions:
+            bisect.insort(self._starts, region.start)
+        self._regions[region.start] = region
+
+    def _forget(self, key: bytes) -> None:
+        known = self._cached_region(key)
+        if known is not None:
+            del self._starts[bisect.bisect_left(self._starts, known.start)]
+            del self._regions[known.start]
+
+    def _channel(self, address: str) -> grpc.aio.Channel:
+        channels = self._channels.get(address)
+        if channels is None:
+            channels = self._channels[address] = deque(
+                connect(address, self._credentials) for _ in range(self._connections)
+            )
+        channels.rotate()
+        return channels[0]
+
+
+def connect(address: str, credentials: grpc.ChannelCredentials | None) -> grpc.aio.Channel:
+    """Create a channel with a connection of its own."""
+    if credentials is None:
+        return grpc.aio.insecure_channel(address, CHANNEL_OPTIONS)
+    return grpc.aio.secure_channel(address, credentials, CHANNEL_OPTIONS)

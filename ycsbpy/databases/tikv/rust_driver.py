@@ -1,0 +1,411 @@
+"""The driver for ``tikv-client`` 0.0.4, the Rust client with Python bindings. Its wheels support only CPython 3.11.
+
+A ``RawClient`` has one connection to each store, so ``tikv.conncount`` clients take the calls in turn. The client sends
+no batches, and converts keys and values byte by byte (about 20 ns per byte, while holding the GIL). It supports neither
+TLS nor API V2, times to live, compare-and-swap or reverse scans, and always asks for a timestamp before it reads
+transactional data.
+
+Each request times out after a fixed 2 s, and one call may make ten requests. This driver therefore
+enforces the time limit of the whole call (``tikv.timeout``) by cancelling the call. A cancelled write is
+``UNKNOWN``.
+
+*Errors.* The client's errors are only texts, and it retries without reporting earlier errors. After a lost answer it
+waits at least 2 ms before it retries. So an error that is returned sooner belongs to the first attempt. If the call
+took longer, a failed write is ``UNKNOWN``, unless the error refuses the request itself (for example, because it is too
+large).
+
+*Scans can lose rows.* If a scan's answer contains a region error (the leader moved, or the Region was split), the
+client treats the Region as empty. It keeps the outdated route until a get or put receives the same error. Such a scan
+returns too few rows, or starts after its start key. This driver therefore repeats every scan that is short, starts at
+another key or fails, with our own client (``raw_calls``), and updates the route with a get. One case is not detected: a
+full scan that starts correctly, and skips a Region with an outdated route between two others. Use
+``tikv.driver=python`` to avoid this.
+
+*Transactions* use two-phase commit, because the client has neither one-phase nor async commit. The client waits only
+1.5 s for the lock of another transaction, and then fails (``locked``). ``txn.retries`` applies to this error too. An
+open transaction that is dropped would panic, so each one is committed or rolled back, also if its operation is
+cancelled.
+
+*Commits can be lost.* If the client finds no leader for a Region, or cannot connect to it for the first time, it drops
+that Region's writes, makes the others, and reports success. This driver therefore reads all written records again, at
+the timestamp of the commit. If they are not all there, the result is ``UNKNOWN`` (``unconfirmed_commit``).
+
+*Async commits of others can be undone.* If another client is interrupted just after an async commit, its locks remain.
+This client does not know such locks and rolls them back. ``tikv.async_commit=false`` prevents them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import re
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from tikv_client.asynchronous import RawClient, TransactionClient
+
+from ycsbpy.databases.tikv.driver import TikvDriver
+from ycsbpy.databases.tikv.errors import (
+    LOCK_LOST,
+    LOST_ATTEMPT,
+    UNREACHABLE_PD,
+    WRITE_CONFLICT,
+    Failure,
+    Proof,
+    failed,
+    failure_by_status,
+    region_failure,
+    snake_case,
+    store_failure,
+)
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
+from ycsbpy.databases.tikv.python_driver import check_table, new_calls
+from ycsbpy.databases.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.databases.tikv.region_calls import MOST_SCANNED
+from ycsbpy.drivers.access import CONFLICTS, Access, OwnWrites, Pair
+from ycsbpy.errors import DriverError, NotSupportedError
+from ycsbpy.ops import Outcome
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Container, Iterable, Iterator, Mapping, Sequence
+
+    from ycsbpy.clock import Clock
+    from ycsbpy.config import TikvSettings
+
+__all__ = ["TikvClientDriver", "text_failure"]
+
+_FIRST_BACKOFF_NS = 2_000_000
+_CONNECTING_AT_ONCE = 8
+
+_ROLLBACK_S = 1.0
+
+_QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
+_REGION_ERROR = re.compile(r"\b(\w+): Some\(")
+_TEXTS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = tuple(
+    (re.compile(pattern, re.DOTALL), make)
+    for pattern, make in (
+        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD)),
+        (
+            r"\blocked: Some\(|^Failed to resolve lock",
+            lambda match: Failure("locked", Proof.ATTEMPT_DEAD, match.string),
+        ),
+        (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST),
+        (
+            r'\b(retryable|abort): "[^"]|\btxn_lock_not_found: Some\(',
+            lambda match: Failure("txn_aborted", Proof.ATTEMPT_DEAD, match.string),
+        ),
+        (r"is undetermined$", lambda match: Failure("undetermined_result", Proof.NOTHING, match.string)),
+        (r"^Region error: (?P<error>.*)", lambda match: _region_error(match["error"])),
+        (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: store_failure(match["text"])),
+        (r"^Kv error\. (?P<text>.*)", lambda match: store_failure(match["text"])),
+        (
+            r'^gRPC api error: status: (?P<status>\w+), message: "(?P<text>(?:[^"\\]|\\.)*)"',
+            lambda match: failure_by_status(match["status"], match["text"]),
+        ),
+        (r"^gRPC error: ", lambda _: Failure("store_unreachable", Proof.ATTEMPT_DEAD)),  # only when connecting
+        (r"PD cluster failed to respond|failed to connect to \[", lambda _: UNREACHABLE_PD),
+        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", Proof.ATTEMPT_DEAD)),
+        (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)", lambda match: Failure("pd_error", Proof.ATTEMPT_DEAD, match["text"])),
+        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", Proof.ATTEMPT_DEAD)),
+        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", Proof.ATTEMPT_DEAD)),
+    )
+)  # fmt: skip
+"""The client's error texts. An error that is not listed proves nothing."""
+
+_NOT_COMMITTED = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "txn_aborted"})
+"""Errors which prove that a transaction was not committed, also if earlier attempts were lost."""
+
+
+class TikvClientDriver(TikvDriver):
+    """Runs operations with ``tikv-client``. The module's description lists its limits."""
+
+    name: ClassVar[str] = "tikv-client"
+    package: ClassVar[str] = "tikv-client"
+    batches: ClassVar[bool] = True
+
+    def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
+        super().__init__(settings, fields, table, clock)
+        self._turn: Iterator[Any] = iter(())
+        self._scanner: RawCalls | None = None
+
+    @classmethod
+    def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
+        refused = dict(super().refusals(settings))
+        if settings.apiversion == "V2":  # clusters with V1TTL accept requests of V1
+            refused["tikv.apiversion"] = "tikv-client supports only V1 and V1TTL; write tikv.driver=python"
+        if settings.ca is not None:
+            refused["tikv.ca"] = "tikv-client has no TLS; write tikv.driver=python"
+        if settings.ttl:
+            refused["tikv.ttl"] = "tikv-client has no time to live; write tikv.driver=python"
+        if settings.type == "txn" and (settings.one_pc or settings.async_commit):
+            refused["tikv.one_pc" if settings.one_pc else "tikv.async_commit"] = (
+                "tikv-client always commits in two phases; write tikv.one_pc=false and tikv.async_commit=false, or "
+                "tikv.driver=python"
+            )
+        return refused
+
+    async def _connect(self, key: bytes) -> None:
+        at_once = asyncio.Semaphore(_CONNECTING_AT_ONCE)
+
+        async def connect_one() -> Any:
+            async with at_once:
+                if self.settings.type == "txn":
+                    transactions = await TransactionClient.connect(list(self.settings.pd))
+                    transaction = await transactions.begin()
+                    try:
+                        await transaction.get(key)
+                    finally:
+                        await transaction.rollback()
+                    return transactions
+                client = await RawClient.connect(list(self.settings.pd))
+                await client.get(key, cf=self.settings.cf)
+                return client
+
+        clients = [await connect_one()]  # connect one client first, so that an unreachable cluster is tried only once
+        clients += await asyncio.gather(*(connect_one() for _ in range(self.settings.conncount - 1)))
+        self._turn = itertools.cycle(clients)
+        await check_table(self.settings, self._table)
+
+    async def _disconnect(self) -> None:
+        self._turn = iter(())  # the client has no close(); its connections close when the last reference is gone
+        scanner, self._scanner = self._scanner, None
+        if scanner is not None:
+            await scanner.close()
+
+    def next_client(self) -> Any:
+        try:
+            return next(self._turn)
+        except StopIteration:
+            raise DriverError("tikv-client: the driver is not open") from None
+
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        seconds = self.settings.timeout_seconds
+        if self.settings.type == "txn":
+            return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICTS, "locked"})
+        if atomic:
+            raise _unsupported_error("compare-and-swap")
+        return RawAccess(_Calls(self), table, seconds, atomic=False)
+
+    async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> _Transaction:
+        client = self.next_client()
+        beginning = asyncio.ensure_future(client.begin(pessimistic=is_pessimistic))
+        try:
+            transaction = await self.answer(asyncio.shield(beginning), deadline)
+        except BaseException:
+            beginning.add_done_callback(_roll_back_later)
+            raise
+        return _Transaction(self, client, transaction, deadline, is_pessimistic=is_pessimistic)
+
+    async def answer(self, call: Awaitable[Any], deadline: float, *, proofs: Container[str] = ()) -> Any:
+        """Wait for a call of the client. Raises ``CallFailed``. ``proofs`` are names of errors which prove that nothing
+        was written, whatever became of earlier attempts."""
+        started = self._clock.now_ns()
+        try:
+            async with asyncio.timeout_at(deadline):
+                return await call
+        except Exception as error:  # noqa: BLE001  the client raises nothing more special
+            failure = self.failure(error)
+            is_proof = failure.name in proofs or self._clock.now_ns() - started < _FIRST_BACKOFF_NS
+            raise CallFailed([failure] if is_proof else [LOST_ATTEMPT, failure]) from None
+
+    async def scan_again(
+        self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
+    ) -> list[Pair]:
+        """Scan with ``raw_calls``, and let the client update its route."""
+        if self._scanner is None:
+            self._scanner = new_calls(self.settings, KeyCodec())
+        repeated, _ = await asyncio.gather(
+            self._scanner.scan(start, end, count, deadline, keys_only=keys_only),
+            self._correct_route(client, start, deadline),
+        )
+        return repeated
+
+    async def _correct_route(self, client: Any, key: bytes, deadline: float) -> None:
+        with contextlib.suppress(Exception):  # the call only updates the client's route
+            async with asyncio.timeout_at(deadline):
+                await client.get(key, cf=self.settings.cf)
+
+    def failure(self, error: Exception) -> Failure:
+        if type(error) is Exception:
+            return text_failure(str(error))
+        if isinstance(error, TimeoutError):
+            return Failure("timeout", Proof.NOTHING)
+        if isinstance(error, CallFailed):
+            return error.failures[-1]
+        return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))
+
+
+def _unsupported_error(what: str) -> NotSupportedError:
+    return NotSupportedError(f"tikv-client has no {what}; write tikv.driver=native")
+
+
+async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only: bool, **more: str) -> list[Pair]:
+    if keys_only:
+        return [(key, b"") for key in await source.scan_keys(start, end, count, **more)]
+    return list(await source.scan(start, end, count, **more))
+
+
+class _Calls:
+    """The raw calls of tikv-client, in the form of a ``RawLibrary``."""
+
+    def __init__(self, driver: TikvClientDriver) -> None:
+        self._driver = driver
+        self._client = driver.next_client
+        self._answer = driver.answer
+        self._cf = driver.settings.cf
+
+    async def get(self, key: bytes, deadline: float) -> bytes | None:
+        value: bytes | None = await self._answer(self._client().get(key, cf=self._cf), deadline)
+        return value
+
+    async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]:
+        return dict(await self._answer(self._client().batch_get(list(dict.fromkeys(keys)), cf=self._cf), deadline))
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool, keys_only: bool
+    ) -> list[Pair]:
+        if reverse:
+            raise _unsupported_error("reverse scans")
+        client = self._client()
+        if count <= MOST_SCANNED:  # the client refuses longer scans
+            with contextlib.suppress(CallFailed):  # this client does not retry scans
+                scan = _scan(client, start, end, count, keys_only=keys_only, cf=self._cf)
+                pairs: list[Pair] = await self._answer(scan, deadline)
+                if len(pairs) == count:
+                    first_key, _ = pairs[0]
+                    if first_key == start:
+                        return pairs
+        return await self._driver.scan_again(client, start, end, count, deadline, keys_only=keys_only)
+
+    async def put(self, key: bytes, value: bytes, deadline: float, *, ttl: int | None, atomic: bool) -> None:
+        if ttl:
+            raise _unsupported_error("time to live")
+        await self._answer(self._client().put(key, value, cf=self._cf), deadline)
+
+    async def put_many(self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None, atomic: bool) -> None:
+        if ttl:
+            raise _unsupported_error("time to live")
+        await self._answer(self._client().batch_put(dict(pairs), cf=self._cf), deadline)
+
+    async def delete(self, key: bytes, deadline: float, *, atomic: bool) -> None:
+        await self._answer(self._client().delete(key, cf=self._cf), deadline)
+
+    async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool) -> None:
+        await self._answer(self._client().batch_delete(list(keys), cf=self._cf), deadline)
+
+    async def compare_and_swap(
+        self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None
+    ) -> tuple[bool, bytes | None]:
+        raise _unsupported_error("compare-and-swap")
+
+
+class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the result's error
+    """The client has reported a commit, but the written records cannot be read."""
+
+
+class _Transaction:
+    """A transaction of tikv-client, in the form of a ``LibraryTransaction``."""
+
+    def __init__(
+        self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
+    ) -> None:
+        self._answer = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED)
+        self._client = client
+        self._transaction = transaction
+        self._locks = is_pessimistic
+        self._own = OwnWrites()
+        self._written = self._own.values
+
+    async def get(self, key: bytes) -> bytes | None:
+        value: bytes | None = await self._answer(self._transaction.get(key))
+        return value
+
+    async def get_for_update(self, key: bytes) -> bytes | None:
+        if not self._locks or key in self._written:  # the client's call does not see own writes
+            return await self.get(key)
+        value: bytes | None = await self._answer(self._transaction.get_for_update(key))
+        return value
+
+    async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        return dict(await self._answer(self._transaction.batch_get(list(dict.fromkeys(keys)))))
+
+    async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        if not self._locks:
+            return await self.get_many(keys)
+        wanted = list(dict.fromkeys(keys))
+        found = dict(await self._answer(self._transaction.batch_get_for_update(wanted)))
+        return {key: value for key in wanted if (value := self._written.get(key, found.get(key))) is not None}
+
+    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
+        if reverse:
+            raise _unsupported_error("reverse scans")
+        end = self._own.end_for(start, end, count)
+        pairs: list[Pair] = []
+        while len(pairs) < count and start < end:
+            most = min(count - len(pairs), MOST_SCANNED)
+            page = await self._answer(_scan(self._transaction, start, end, most, keys_only=keys_only))
+            pairs += page
+            if len(page) < most:
+                break
+            last_key, _ = page[-1]
+            start = last_key + b"\0"
+        return pairs
+
+    async def put(self, key: bytes, value: bytes) -> None:
+        await self._answer(self._transaction.put(key, value))
+        self._own.update({key: value})
+
+    async def delete(self, key: bytes) -> None:
+        await self._answer(self._transaction.delete(key))
+        self._own.update({key: None})
+
+    async def commit(self) -> None:
+        try:
+            await self._answer(self._commit())
+        except CallFailed as error:
+            if failed(error.failures, write=True).outcome is Outcome.FAILED:
+                await self.rollback()  # the client leaves its locks
+            raise
+
+    async def _commit(self) -> None:
+        committed_at = await self._transaction.inner.commit()
+        if not self._written:
+            return
+        try:
+            pairs = await self._client.snapshot(committed_at, pessimistic=False).batch_get(list(self._written))
+        except Exception as error:
+            raise UnconfirmedCommit(str(error)) from error
+        stored = dict(pairs)
+        lost = sum(stored.get(key) != value for key, value in self._written.items())
+        if lost:
+            raise UnconfirmedCommit(f"{lost} of {counted(len(self._written), 'written record')} cannot be found")
+
+    async def rollback(self) -> None:
+        with contextlib.suppress(Exception):
+            async with asyncio.timeout(_ROLLBACK_S):
+                await self._transaction.rollback()
+
+
+def _roll_back_later(beginning: asyncio.Future[Any]) -> None:
+    """Roll back a transaction that began after its operation had ended."""
+    if not beginning.cancelled() and beginning.exception() is None:
+        beginning.get_loop().create_task(beginning.result().rollback())
+
+
+def text_failure(text: str) -> Failure:
+    """The failure of the last attempt of a call that raised ``Exception(text)``."""
+    for pattern, make in _TEXTS:
+        if match := pattern.search(text):
+            return make(match)
+    return Failure("error", Proof.NOTHING, text)
+
+
+def _region_error(text: str) -> Failure:
+    """Parse Rust's debug output of ``errorpb.Error``. For kinds of errors that are newer than the client, it contains
+    only the message."""
+    message = _QUOTED.search(text)
+    kind = _REGION_ERROR.search(_QUOTED.sub("", text))
+    return region_failure(kind[1] if kind else "", message[0][1:-1] if message else "")

@@ -1,0 +1,56 @@
+"""Finds out what the settings of the stores rule out, and names the setting: the version of the API, and times to
+live."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.errors import PropertyError
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.errors import Failure
+    from ycsbpy.databases.tikv.region_calls import RegionCalls
+
+__all__ = ["check_api_version", "refuses_ttl"]
+
+_STORAGE = re.compile(r"storage(?:_api_version)?: (V\w+)")
+"""How TiKV names its own version, in the errors of raw calls and of transactions."""
+_NO_FAMILY = "ycsbpy-asks-about-ttl"
+
+
+def check_api_version(failure: Failure, settings: TikvSettings) -> None:
+    """Raise ``PropertyError`` if a call has failed because the stores have another version of the API."""
+    found = _STORAGE.search(failure.detail)
+    if found is None or failure.name not in ("api_version_not_matched", "invalid_key_mode"):
+        return
+    version = found[1].upper()
+    if version == "V1TTL" and settings.type == "txn":
+        reason = "this cluster has API V1 with storage.enable-ttl, so it refuses transactions"
+        raise PropertyError("tikv.type", f"{reason}; write tikv.type=raw, or use another cluster")
+    if (version == "V2") != (settings.apiversion == "V2"):
+        reason = f"this cluster has API {version}, not {settings.apiversion} (storage.api-version)"
+        raise PropertyError("tikv.apiversion", f"{reason}; write -p tikv.apiversion={version}")
+
+
+async def refuses_ttl(calls: RegionCalls, key: bytes, seconds: float) -> bool:
+    """Whether the store of a key says that it has no times to live.
+
+    The question is a put into a column family that does not exist, so it is refused in any case. TiKV looks at the time
+    to live first. (``RawGetKeyTTL`` would crash a store without times to live.)
+    """
+
+    def request() -> kvrpcpb.RawPutRequest:
+        return kvrpcpb.RawPutRequest(key=key, value=b"?", ttl=1, cf=_NO_FAMILY)
+
+    try:
+        await calls.run(
+            Call("RawPut", kvrpcpb.RawPutResponse, request), key, asyncio.get_running_loop().time() + seconds
+        )
+    except CallFailed as error:
+        return error.failures[-1].name == "ttl_not_enabled"
+    return False

@@ -1,0 +1,205 @@
+"""Looks for signs of transactional data in a cluster with API V1, in about a second, however large it is.
+
+A small cluster is searched completely. Of a large one, the search takes the Regions around the places where the keys
+change their prefix. Transactional data that fill Regions of their own show in their bounds.
+
+Two things are no data, although transactions have made them. A table that was dropped leaves its bounds until PD merges
+the Regions, so a bound inside a table counts only if one of its Regions has a key. And ycsbpy's own notes leave
+versions, also if their command was refused.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from contextlib import suppress
+from os.path import commonprefix
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.tikv.catalog import NOTES
+from ycsbpy.databases.tikv.errors import store_failure
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.pd_client import UnimplementedError
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.python_driver import new_calls
+from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.errors import ClusterError
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
+
+if TYPE_CHECKING:
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.region_calls import RegionCalls
+
+__all__ = ["Signs", "transaction_signs"]
+
+_SEARCH_S = 0.7
+_FIRST_PAGE, _PAGE, _JUMPS = 1024, 8, 24
+_PREFIXES = (1, 8)
+"""The search jumps over Regions whose keys begin with the same bytes: first one byte, then eight."""
+_SCANS, _AT_ONCE = 128, 16
+_ALWAYS = 8
+"""So many Regions are asked also after the time is over, because this machine may be busy."""
+_KEYSPACE_BYTES = 4
+_TIMESTAMP_BYTES = 8
+_NOTES = (memcomparable(f"{NOTES}:".encode()), memcomparable(f"{NOTES};".encode()))
+_OF_TIDB = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
+"""TiDB's metadata, such as ``mDB:1`` in an encoded form, and its tables."""
+_OF_A_TABLE = re.compile(rb"[^\0-\x1f:]+:")
+
+Bounds = tuple[bytes, bytes]
+
+
+class Signs(NamedTuple):
+    """The result of a search for transactional data.
+
+    ``found`` describes the first sign. ``unknown`` says why a place that may have such data could not be asked."""
+
+    found: str = ""
+    unknown: str = ""
+
+
+async def transaction_signs(
+    settings: TikvSettings,
+    near: bytes,
+    seconds: float,
+    *,
+    by_safe_point: bool = True,
+    directory: PdDirectory | None = None,
+) -> Signs:
+    """Search the cluster, and in any case the Region of the key ``near``. This only reads. If the store of a Region
+    that transactions can use does not answer, wait up to ``seconds`` for it. The directory is closed at the end."""
+    began = asyncio.get_running_loop().time()
+    directory = directory or PdDirectory(settings)
+    calls = new_calls(settings, KeyCodec(), directory=directory)
+    try:
+        regions = await asyncio.to_thread(_sample, directory, near)
+        if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
+            return Signs(f"a Region begins at the encoded key {_key_for_message(bound)}")
+        regions.sort(key=_order)
+        asked = [region for place, region in enumerate(regions) if place < _SCANS or _must_answer(region)]
+        signs = await _scan_all(calls, asked, began + _SEARCH_S, began + seconds)
+        with suppress(UnimplementedError):
+            if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
+                return Signs(f"its GC safe point is {safe_point}")
+    except ClusterError as error:
+        return Signs(unknown=str(error))
+    finally:
+        await calls.close()
+    return signs
+
+
+def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
+    """The Regions to search: all of a small cluster, and a choice of a large one."""
+    first = directory.bounds(b"", _FIRST_PAGE)
+    if not (first_end := _end_of(first)):
+        return first
+    regions = dict(first)
+    for key in (near, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
+        regions.update(directory.bounds(key, _PAGE))
+    for length in _PREFIXES:
+        end = first_end
+        for _ in range(_JUMPS):
+            page = directory.bounds(end[:length] + b"\xff" * 16, _PAGE)
+            regions.update(page)
+            if not (end := _end_of(page)):
+                break
+    return sorted(regions.items())
+
+
+def _end_of(page: list[Bounds]) -> bytes:
+    """Where the next page of Regions begins; empty if there is none."""
+    if not page:
+        return b""
+    _, end = page[-1]
+    return end
+
+
+def _order(region: Bounds) -> tuple[bool, int]:
+    """First the Regions that must answer, then those with the widest range of keys."""
+    return not _must_answer(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
+
+
+async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, latest: float) -> Signs:
+    loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_AT_ONCE)
+
+    async def scan(place: int, region: Bounds) -> Signs:
+        async with slots:
+            deadline = latest if _must_answer(region) else soon
+            if place < _ALWAYS:
+                deadline = max(deadline, loop.time() + 3 * _SEARCH_S)
+            try:
+                if loop.time() < deadline:
+                    key = await _first_version(calls, region, deadline)
+                    return Signs("" if key is None else f"the column family write has the key {_key_for_message(key)}")
+                unknown = "not all Regions were read in time"
+            except CallFailed as error:
+                unknown = f"a Region cannot be read ({error.failures[0].name})"
+        return Signs(unknown=unknown) if _must_answer(region) else Signs()
+
+    scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
+    try:
+        for done in asyncio.as_completed(scans):
+            if (signs := await done).found:
+                return signs
+            unknown = unknown or signs.unknown
+        return Signs(unknown=unknown)
+    finally:
+        for task in scans:
+            task.cancel()
+        await asyncio.gather(*scans, return_exceptions=True)
+
+
+async def _first_version(calls: RegionCalls, region: Bounds, deadline: float) -> bytes | None:
+    """The first version in a Region that is not of a note."""
+    (start, end), (notes, behind_notes) = region, _NOTES
+    key = await _first_commit(calls, start, deadline)
+    if key is None or not notes <= key < behind_notes:
+        return key
+    if end and end <= behind_notes:
+        return None
+    return await _first_commit(calls, behind_notes, deadline)
+
+
+async def _first_commit(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:
+    """The first key in the column family of commits. A store ends the scan at the end of the Region."""
+
+    def request() -> kvrpcpb.RawScanRequest:
+        return kvrpcpb.RawScanRequest(start_key=start, limit=1, key_only=True, cf="write")
+
+    for pair in (await calls.run(Call("RawScan", kvrpcpb.RawScanResponse, request), start, deadline)).kvs:
+        if pair.HasField("error"):
+            raise CallFailed([store_failure(pair.error.abort)])
+        return pair.key
+    return None
+
+
+def _decode_key(key: bytes) -> bytes | None:
+    try:
+        return from_memcomparable(key)
+    except ValueError:
+        return None
+
+
+def _must_answer(region: Bounds) -> bool:
+    """Whether clients with transactions can decode the bounds of a Region, or have made one of them."""
+    is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
+    return is_usable or any(map(_is_split_by_transactions, region))
+
+
+def _is_sign(bound: bytes) -> bool:
+    """Whether a bound is a sign also between empty Regions: no dropped table can have left it."""
+    key = _decode_key(bound) or b""
+    return _is_split_by_transactions(bound) and (_OF_TIDB.match(key) is not None or _OF_A_TABLE.match(key) is None)
+
+
+def _is_split_by_transactions(bound: bytes) -> bool:
+    """The bounds of keyspaces (``x`` or ``r``, and a number) do not count: PD splits there in a new cluster."""
+    key = _decode_key(bound)
+    if not key or key in (b"s\0\0\0", b"y\0\0\0"):  # the ends of the last keyspace
+        return False
+    return len(key) != _KEYSPACE_BYTES or key[:1] not in (b"x", b"r")
+
+
+def _key_for_message(key: bytes) -> str:
+    return repr((_decode_key(key) or _decode_key(key[:-_TIMESTAMP_BYTES]) or key)[:32])[1:]

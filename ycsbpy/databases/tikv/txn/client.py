@@ -1,0 +1,184 @@
+"""A client of TiKV's transactions in pure Python, on grpcio.
+
+A transaction reads all keys as they were when it began, and collects its writes. ``commit`` writes all of them or none.
+It fails with ``write_conflict`` if another transaction has changed one of these keys since. This is snapshot isolation.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.errors import Proof
+from ycsbpy.databases.tikv.region_calls import CallFailed, RegionCalls
+from ycsbpy.databases.tikv.txn.commit import Commit, CommitOptions
+from ycsbpy.databases.tikv.txn.locks import Locks
+from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
+from ycsbpy.databases.tikv.txn.snapshot import Snapshot
+from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, Timestamps
+from ycsbpy.drivers.own_writes import OwnWrites
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    import grpc
+
+    from ycsbpy.databases.tikv.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.pd_client import PdClient
+    from ycsbpy.databases.tikv.pd_directory import PdDirectory
+
+__all__ = ["CallFailed", "Transaction", "TxnClient"]
+
+
+class TxnClient:
+    """A client for one cluster and one event loop."""
+
+    def __init__(
+        self,
+        directory: PdDirectory,
+        codec: KeyCodec,
+        credentials: grpc.ChannelCredentials | None,
+        client: PdClient,
+        *,
+        options: CommitOptions | None = None,
+        connections: int = 1,
+    ) -> None:
+        """``client`` is for timestamps. It stays open at the end, the ``directory`` is closed."""
+        self.regions = RegionCalls(directory, codec, credentials, connections)
+        self.timestamps = Timestamps(client, credentials)
+        self.locks = Locks(self.regions, self.timestamps)
+        self._options = options or CommitOptions()
+
+    async def close(self) -> None:
+        """Close all connections, after the last locks were removed."""
+        await self.locks.close()
+        await self.timestamps.close()
+        await self.regions.close()
+
+    async def begin(self, deadline: float, *, is_pessimistic: bool = False, is_latest: bool = False) -> Transaction:
+        """Begin a transaction that must end before ``deadline``, a time on the event loop's clock. Raises
+        ``CallFailed``. One that ``is_latest`` must not write: it reads the newest values, without a timestamp."""
+        began = asyncio.get_running_loop().time()
+        start_ts = MAX_TS if is_latest else await self.timestamps.next(deadline)
+        return Transaction(self.locks, start_ts, self._options, deadline, began=began, is_pessimistic=is_pessimistic)
+
+
+class Transaction:
+    """One transaction. Keys do not include the keyspace's prefix. The coroutines raise ``CallFailed``."""
+
+    def __init__(
+        self,
+        locks: Locks,
+        start_ts: int,
+        options: CommitOptions,
+        deadline: float,
+        *,
+        began: float,
+        is_pessimistic: bool = False,
+    ) -> None:
+        self.start_ts = start_ts
+        self.commit_ts = 0
+        """Set by ``commit`` if the transaction has written or locked anything."""
+        self._locks = locks
+        self._codec = locks.regions.codec
+        self._options = options
+        self._deadline = deadline
+        self._began = began
+        self._snapshot = Snapshot(locks, start_ts, deadline)
+        self._writes: dict[bytes, bytes | None] = {}
+        self._own = OwnWrites()
+        self._known = self._own.values
+        """The writes, and the newest values of the locked keys."""
+        self._held = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
+
+    async def get(self, key: bytes) -> bytes | None:
+        """Return the value; ``None`` if the key does not exist."""
+        whole = self._codec.key(key)
+        return self._known[whole] if whole in self._known else await self._snapshot.get(whole)
+
+    async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        """Return the values of the keys that exist."""
+        whole = set(map(self._codec.key, keys))
+        own = {key: self._known[key] for key in whole if key in self._known}
+        found = {**await self._snapshot.get_many(whole - own.keys()), **own}
+        return {self._without_prefix(key): value for key, value in found.items() if value is not None}
+
+    async def get_for_update(self, key: bytes) -> bytes | None:
+        """Like ``get``, for a key that will be written. A pessimistic transaction locks it, and returns its newest
+        value."""
+        whole = self._codec.key(key)
+        if self._held is not None and whole not in self._known:
+            newest = await self._held.lock(whole)
+            self._own.update({whole: self._writes.get(whole, newest)})
+        return await self.get(key)
+
+    async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        """Like ``get_many``, for keys that will be written."""
+        if self._held is None:
+            return await self.get_many(keys)
+        found = {key: await self.get_for_update(key) for key in sorted(set(keys))}
+        return {key: value for key, value in found.items() if value is not None}
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[tuple[bytes, bytes]]:
+        """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
+        first, last = self._codec.key(start), self._codec.key(end)
+        if first >= last:
+            return []
+        pairs = await self._own.scan(self._snapshot.scan, first, last, count, reverse=reverse, keys_only=keys_only)
+        return [(self._without_prefix(key), value) for key, value in pairs]
+
+    def put(self, key: bytes, value: bytes) -> None:
+        """Write a value when the transaction is committed."""
+        self._write({self._codec.key(key): value})
+
+    def delete(self, key: bytes) -> None:
+        """Delete a key when the transaction is committed. The key need not exist."""
+        self._write({self._codec.key(key): None})
+
+    def _write(self, values: dict[bytes, bytes | None]) -> None:
+        self._writes.update(values)
+        self._own.update(values)
+
+    async def commit(self) -> None:
+        """Write everything or nothing. If ``CallFailed`` has a failure that proves nothing, it is not known which."""
+        held = self._held
+        if not self._writes and not (held and held.keys):
+            return
+        if held is not None:
+            await self._lock_writes(held)
+        commit = Commit(
+            self._locks,
+            self.start_ts,
+            self._writes,
+            self._options,
+            self._deadline,
+            began=self._began,
+            for_update_ts=held.for_update_ts if held else 0,
+            primary=held.primary if held else b"",
+            locked=held.keys if held else (),
+        )
+        try:
+            self.commit_ts = await commit.run()
+        finally:
+            if held is not None:
+                held.stop_renewing()
+
+    async def _lock_writes(self, held: PessimisticLocks) -> None:
+        """Lock the keys that were not read before."""
+        try:
+            for key in sorted(self._writes.keys() - held.keys):
+                await held.lock(key)
+        except CallFailed as error:
+            self.rollback()
+            nothing_sent = [failure._replace(proof=Proof.ATTEMPT_DEAD) for failure in error.failures]
+            raise CallFailed(nothing_sent) from None
+
+    def rollback(self) -> None:
+        """Write nothing. Pessimistic locks are removed in the background."""
+        if self._held is not None:
+            self._held.release()
+
+    def _without_prefix(self, key: bytes) -> bytes:
+        return key.removeprefix(self._codec.prefix)

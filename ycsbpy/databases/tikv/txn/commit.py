@@ -1,0 +1,245 @@
+"""Commits the writes of a transaction, in the way that needs the fewest requests.
+
+1. *One-phase commit*, if all keys fit into one request to one Region: this request also commits.
+2. *Async commit*, if there are few keys: the transaction is committed as soon as all keys are locked.
+3. *Two-phase commit*: all keys are locked, then the primary key is committed, which decides, and then the others.
+
+Stores may refuse the first two. Then the transaction continues with the third.
+
+If an answer is lost, the request is repeated, because stores recognize repeated requests. If it is still not known
+whether the transaction was committed, its primary key is asked, and a transaction that was not committed is rolled
+back. Only if that fails too, the result is unknown.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, key_failure
+from ycsbpy.databases.tikv.lock_questions import LockState
+from ycsbpy.databases.tikv.region_calls import Call, CallFailed, KeysSplitError
+from ycsbpy.databases.tikv.txn.locks import Pauses, background_deadline
+from ycsbpy.databases.tikv.txn.timestamps import after_ms
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from ycsbpy.databases.tikv.txn.locks import Locks
+
+__all__ = ["Commit", "CommitOptions", "wait_for_locks"]
+
+_BATCH_BYTES = 16 * 1024
+"""A request has no more keys after this number of bytes, as in TiKV's Go client."""
+_ASYNC_KEYS = 256
+_ASYNC_KEY_BYTES = 4096
+_MAX_COMMIT_MS = 2000
+"""Stores refuse async commit if its timestamp would be later than now by more than this."""
+_LEAST_TTL_MS = 3000
+_MOST_TTL_MS = 20_000
+_TTL_PER_ROOT_MIB_MS = 6000
+_FIRST_PAUSE_S = 0.1
+_SETTLE_S = 1.0
+"""The minimum time for finding out whether a transaction was committed, also after its deadline."""
+
+
+@dataclass(frozen=True, slots=True)
+class CommitOptions:
+    """What a transaction may use."""
+
+    async_commit: bool = True
+    one_pc: bool = True
+    timestamps: int = 1
+    """With 2, these commits take another timestamp as their minimum."""
+
+
+def lock_ttl_ms(size: int, age_ms: int) -> int:
+    """How long the locks of a transaction with ``size`` bytes last after its start timestamp."""
+    by_size = int(_TTL_PER_ROOT_MIB_MS * (size / 2**20) ** 0.5) if size >= _BATCH_BYTES else 0
+    return min(max(by_size, _LEAST_TTL_MS), _MOST_TTL_MS) + age_ms
+
+
+async def wait_for_locks(
+    errors: Iterable[kvrpcpb.KeyError], locks: Locks, start_ts: int, pauses: Pauses, deadline: float
+) -> bool:
+    """Remove the locks that a write has met, or wait a while for them. Return whether one was still held. Raises
+    ``CallFailed`` for other errors."""
+    for error in errors:
+        if not error.HasField("locked"):
+            raise CallFailed([key_failure(error)])
+    for error in errors:
+        answer = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
+        if answer.state is LockState.ALIVE:
+            await pauses.wait(answer.pause_ms, error.locked, deadline)
+            return True
+    return False
+
+
+class Commit:
+    """The commit of one transaction. ``writes`` has a value for each key, or ``None`` for a deletion. With
+    ``for_update_ts``, all keys have pessimistic locks. Then ``primary`` must be the key that was locked first, and
+    ``locked`` has the keys that may not be written. They are prewritten too, which shows whether a lock was lost."""
+
+    def __init__(
+        self,
+        locks: Locks,
+        start_ts: int,
+        writes: Mapping[bytes, bytes | None],
+        options: CommitOptions,
+        deadline: float,
+        *,
+        began: float,
+        for_update_ts: int = 0,
+        primary: bytes = b"",
+        locked: Iterable[bytes] = (),
+    ) -> None:
+        self._locks = locks
+        self._regions = locks.regions
+        self._start_ts = start_ts
+        self._writes = writes
+        self._primary = primary or min(writes)
+        self._keys = sorted({*writes, *locked})
+        self._deadline = deadline
+        self._began = began
+        self._for_update_ts = for_update_ts
+        self._size = sum(map(self._bytes, self._keys))
+        few = len(self._keys) <= _ASYNC_KEYS and sum(map(len, self._keys)) <= _ASYNC_KEY_BYTES
+        self._is_async = options.async_commit and few
+        self._one_pc = options.one_pc
+        self._takes_latest_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
+        self._latest_ts = 0
+        self._prewrites: list[Call[kvrpcpb.PrewriteResponse]] = []
+        self._answers: list[kvrpcpb.PrewriteResponse] = []
+        self._with_primary: Sequence[bytes] = ()
+        """The keys that were locked together with the primary key."""
+
+    async def run(self) -> int:
+        """Return the commit timestamp. Raises ``CallFailed``."""
+        try:
+            if self._takes_latest_ts:
+                self._latest_ts = await self._locks.timestamps.next(self._deadline)
+            await self._regions.by_region(self._keys, self._prewrite, size=self._bytes, enough=_BATCH_BYTES)
+        except CallFailed as error:
+            may_be_committed = self._is_async or self._one_pc
+            return await self._settle_after_failure(
+                error, is_open=may_be_committed and any(c.may_have_run for c in self._prewrites)
+            )
+        if commit_ts := self._answers[0].one_pc_commit_ts:
+            return commit_ts
+        if self._is_async and all(answer.min_commit_ts for answer in self._answers):
+            commit_ts = max(answer.min_commit_ts for answer in self._answers)
+            self._commit_in_background(self._keys, commit_ts)
+            return commit_ts
+        return await self._commit_primary()
+
+    # ---- the first phase
+
+    async def _prewrite(self, group: Sequence[bytes]) -> None:
+        call = Call("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: self._prewrite_request(group, call), last=group[-1])
+        self._prewrites.append(call)
+        pauses = Pauses(_FIRST_PAUSE_S)
+        while True:
+            answer = await self._regions.run(call, group[0], self._deadline)
+            if not answer.errors:
+                break
+            if any(error.locked.lock_version > self._start_ts for error in answer.errors) and not self._for_update_ts:
+                raise CallFailed([Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD, "a later transaction has locked a key")])
+            await wait_for_locks(answer.errors, self._locks, self._start_ts, pauses, self._deadline)
+        self._answers.append(answer)
+        if self._primary in group:
+            self._with_primary = group
+
+    def _prewrite_request(
+        self, group: Sequence[bytes], call: Call[kvrpcpb.PrewriteResponse]
+    ) -> kvrpcpb.PrewriteRequest:
+        age_ms = round(1000 * (asyncio.get_running_loop().time() - self._began))
+        one_pc = self._one_pc and len(group) == len(self._keys)
+        made = kvrpcpb.PrewriteRequest(
+            context=kvrpcpb.Context(is_retry_request=bool(call.failures)),
+            mutations=map(self._mutation, group),
+            primary_lock=self._primary,
+            start_version=self._start_ts,
+            lock_ttl=lock_ttl_ms(self._size, age_ms),
+            txn_size=len(self._keys),
+            for_update_ts=self._for_update_ts,
+            min_commit_ts=max(self._start_ts, self._for_update_ts, self._latest_ts) + 1,
+            use_async_commit=self._is_async,
+            try_one_pc=one_pc,
+        )
+        if self._for_update_ts:
+            made.pessimistic_actions.extend([kvrpcpb.PrewriteRequest.DO_PESSIMISTIC_CHECK] * len(group))
+        if self._is_async and self._primary in group:
+            made.secondaries.extend(key for key in self._keys if key != self._primary)
+        if self._is_async or one_pc:
+            made.max_commit_ts = after_ms(self._start_ts, age_ms + _MAX_COMMIT_MS)
+        return made
+
+    def _mutation(self, key: bytes) -> kvrpcpb.Mutation:
+        if key not in self._writes:
+            return kvrpcpb.Mutation(op=kvrpcpb.Lock, key=key)
+        value = self._writes[key]
+        return kvrpcpb.Mutation(op=kvrpcpb.Del if value is None else kvrpcpb.Put, key=key, value=value or b"")
+
+    def _bytes(self, key: bytes) -> int:
+        return len(key) + len(self._writes.get(key) or b"")
+
+    # ---- the second phase
+
+    async def _commit_primary(self) -> int:
+        """Commit the keys that were locked together with the primary key, and the others in the background."""
+        calls: list[Call[Any]] = []
+        if self._is_async or self._one_pc:  # a prewrite whose answer was lost may have committed everything
+            calls += self._prewrites
+        try:
+            while True:
+                commit_ts = await self._locks.timestamps.next(self._deadline)
+                try:
+                    answer = await self._commit(self._with_primary, commit_ts, calls, self._deadline)
+                except KeysSplitError:
+                    self._with_primary = [self._primary]
+                    continue
+                if not answer.error.HasField("commit_ts_expired"):
+                    break
+            if answer.HasField("error"):
+                calls.clear()  # the store has decided, whatever became of earlier attempts
+                raise CallFailed([key_failure(answer.error)])
+        except CallFailed as error:
+            return await self._settle_after_failure(error, is_open=any(call.may_have_run for call in calls))
+        self._commit_in_background({*self._keys} - {*self._with_primary}, commit_ts)
+        return commit_ts
+
+    async def _commit(
+        self, keys: Sequence[bytes], commit_ts: int, calls: list[Call[Any]], deadline: float
+    ) -> kvrpcpb.CommitResponse:
+        def request() -> kvrpcpb.CommitRequest:
+            return kvrpcpb.CommitRequest(start_version=self._start_ts, keys=keys, commit_version=commit_ts)
+
+        call = Call("KvCommit", kvrpcpb.CommitResponse, request, last=keys[-1])
+        calls.append(call)
+        return await self._regions.run(call, keys[0], deadline)
+
+    def _commit_in_background(self, keys: Collection[bytes], commit_ts: int) -> None:
+        async def commit(group: Sequence[bytes]) -> None:
+            await self._commit(group, commit_ts, [], max(self._deadline, background_deadline()))
+
+        if keys:
+            self._locks.in_background(self._regions.by_region(keys, commit))
+
+    # ---- failures
+
+    async def _settle_after_failure(self, error: CallFailed, *, is_open: bool) -> int:
+        """Return the commit timestamp if the transaction was committed all the same. Otherwise raise ``CallFailed``.
+        ``is_open`` is True if an attempt without an answer may have committed it."""
+        if is_open:
+            deadline = max(self._deadline, asyncio.get_running_loop().time() + _SETTLE_S)
+            try:
+                commit_ts = await self._locks.settle(self._start_ts, self._primary, self._keys, deadline)
+            except CallFailed:
+                raise CallFailed([LOST_ATTEMPT, *error.failures]) from None
+            if commit_ts:
+                return commit_ts
+        elif self._answers or self._for_update_ts or any(call.may_have_run for call in self._prewrites):
+            self._locks.roll_back(self._start_ts, self._keys)
+        raise CallFailed([failure._replace(proof=Proof.ATTEMPT_DEAD) for failure in error.failures]) from None

@@ -1,0 +1,95 @@
+"""Answers the native engine's questions about transactions (``lock_questions``), on a thread with an event loop.
+
+The engine's threads may ask at the same time. They all use one client, which is created for the first question.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.errors import ClusterError
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Coroutine, Sequence
+
+    from ycsbpy.databases.tikv.lock_questions import LockAnswer
+    from ycsbpy.databases.tikv.txn.client import TxnClient
+
+__all__ = ["LockThread"]
+
+Answer = TypeVar("Answer")
+_CLOSED = "the phase has ended"
+
+
+class LockThread:
+    """A ``LockResolver`` that works on a thread of its own. ``new_client`` is called on that thread."""
+
+    def __init__(self, new_client: Callable[[], TxnClient]) -> None:
+        self._new_client = new_client
+        self._lock = threading.Lock()
+        self._is_closed = False
+        self._thread: threading.Thread | None = None
+        self._started: Future[tuple[asyncio.AbstractEventLoop, TxnClient, asyncio.Event]] = Future()
+        self._running: set[Future[Any]] = set()
+
+    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockAnswer]:
+        parsed = kvrpcpb.LockInfo.FromString(lock)
+        return self._ask(
+            lambda client, until: client.locks.resolve(parsed, start_ts, until, is_write=is_write), seconds
+        )
+
+    def settle(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
+        return self._ask(lambda client, until: client.locks.settle(start_ts, primary, keys, until), seconds)
+
+    def close(self) -> None:
+        with self._lock:
+            self._is_closed = True
+            thread, running = self._thread, list(self._running)
+        if thread is None:
+            return
+        if self._started.exception() is None:
+            for question in running:
+                question.cancel()
+            loop, _, closing = self._started.result()
+            loop.call_soon_threadsafe(closing.set)
+        thread.join()
+
+    def _ask(
+        self, question: Callable[[TxnClient, float], Coroutine[Any, Any, Answer]], seconds: float
+    ) -> Future[Answer]:
+        with self._lock:
+            if self._is_closed:
+                raise ClusterError(_CLOSED)
+            if self._thread is None:
+                self._thread = threading.Thread(
+                    target=lambda: asyncio.run(self._serve()), name="ycsbpy-locks", daemon=True
+                )
+                self._thread.start()
+            loop, client, _ = self._started.result()
+
+            async def ask() -> Answer:
+                try:
+                    return await question(client, asyncio.get_running_loop().time() + seconds)
+                except CallFailed as error:
+                    last = error.failures[-1]
+                    raise ClusterError(f"{last.name}: {last.detail}" if last.detail else last.name) from None
+
+            answer = asyncio.run_coroutine_threadsafe(ask(), loop)
+            self._running.add(answer)
+        answer.add_done_callback(self._running.discard)
+        return answer
+
+    async def _serve(self) -> None:
+        try:
+            client, closing = self._new_client(), asyncio.Event()
+        except BaseException as error:  # noqa: BLE001  those who ask raise it
+            self._started.set_exception(error)
+            return
+        self._started.set_result((asyncio.get_running_loop(), client, closing))
+        await closing.wait()
+        await client.close()

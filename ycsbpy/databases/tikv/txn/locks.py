@@ -1,0 +1,277 @@
+"""Finds out what became of the transactions whose locks block a call, and removes their locks.
+
+Each lock names the primary key of its transaction, and the state of that key decides the whole transaction. A
+transaction with async commit is also committed if all its keys are locked, which ``CheckSecondaryLocks`` tells. If the
+client of a transaction has stopped, its locks expire. Then it is rolled back, or its commit is completed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections import OrderedDict
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.databases.tikv.errors import Failure, Proof, key_failure
+from ycsbpy.databases.tikv.lock_questions import LockAnswer, LockState
+from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from collections.abc import Coroutine, Iterable, Sequence
+
+    from ycsbpy.databases.tikv.region_calls import RegionCalls
+    from ycsbpy.databases.tikv.txn.timestamps import Timestamps
+
+__all__ = ["Locks", "Pauses", "background_deadline", "check_key_error"]
+
+_KEPT = 2048
+"""The number of transactions whose end is remembered."""
+_LARGE = 16
+"""The locks of a transaction with this number of keys are removed from a whole Region at once."""
+_LAST_S = 2.0
+"""How long ``close`` waits for the next answer while the locks of the last transactions are removed."""
+_BACKGROUND_S = 20.0
+
+
+class _Fate(NamedTuple):
+    """What is known about a transaction: it keeps its locks for ``rest_ms``, or it was committed at ``commit_ts``, or
+    rolled back if both are 0. ``is_pushed`` is True if it can only be committed after the reader's timestamp. ``keys``
+    are all keys of a transaction with async commit."""
+
+    commit_ts: int = 0
+    rest_ms: int = 0
+    is_pushed: bool = False
+    keys: Sequence[bytes] = ()
+
+
+class Pauses:
+    """Growing pauses before a call is repeated because of a lock."""
+
+    def __init__(self, first_s: float, longest_s: float = 3.0) -> None:
+        self._next_s = first_s
+        self._longest_s = longest_s
+
+    async def wait(self, at_most_ms: int, lock: kvrpcpb.LockInfo, deadline: float) -> None:
+        """Raises ``CallFailed`` if the deadline would pass."""
+        seconds = min((0.5 + random.random() / 2) * self._next_s, at_most_ms / 1000)  # noqa: S311
+        if asyncio.get_running_loop().time() + seconds >= deadline:
+            reason = f"the lock of transaction {lock.lock_version} was not removed in time"
+            raise CallFailed([Failure("locked", Proof.ATTEMPT_DEAD, reason)])
+        await asyncio.sleep(seconds)
+        self._next_s = min(2 * self._next_s, self._longest_s)
+
+
+def check_key_error(answer: Any) -> None:
+    """Raise ``CallFailed`` if an answer has a ``KeyError``."""
+    if answer.HasField("error"):
+        raise CallFailed([key_failure(answer.error)])
+
+
+class Locks:
+    """The locks in one cluster, for one event loop. All methods raise ``CallFailed``."""
+
+    def __init__(self, regions: RegionCalls, timestamps: Timestamps) -> None:
+        self.regions = regions
+        self.timestamps = timestamps
+        self._ended: OrderedDict[int, _Fate] = OrderedDict()
+        self._background: set[asyncio.Task[None]] = set()
+
+    async def close(self) -> None:
+        """Finish what runs in the background, as long as it makes progress."""
+        answers = None
+        while self._background and answers != self.regions.answers:
+            answers = self.regions.answers
+            await asyncio.wait(self._background, timeout=_LAST_S)
+        for task in self._background:
+            task.cancel()
+
+    def in_background(self, call: Coroutine[Any, Any, None]) -> None:
+        """Run a call whose failure does no harm, because the next client that meets the locks will repeat it."""
+
+        async def run() -> None:
+            with suppress(CallFailed):
+                await call
+
+        task = asyncio.create_task(run())
+        self._background.add(task)
+        task.add_done_callback(self._background.discard)
+
+    async def resolve(self, lock: kvrpcpb.LockInfo, start_ts: int, deadline: float, *, is_write: bool) -> LockAnswer:
+        """Say what the transaction that met a lock may do now. See ``lock_questions``."""
+        fate = await self._fate(lock, 0 if is_write else start_ts, deadline)
+        if fate.rest_ms:
+            if fate.is_pushed and not is_write:
+                return LockAnswer(LockState.IGNORED)
+            return LockAnswer(LockState.ALIVE, fate.rest_ms)
+        if is_write:
+            await self._remove(lock, fate, deadline)
+            return LockAnswer(LockState.REMOVED)
+        self.in_background(self._remove(lock, fate, background_deadline()))
+        return LockAnswer(LockState.COMMITTED if 0 < fate.commit_ts <= start_ts else LockState.IGNORED)
+
+    async def settle(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
+        """Find out whether an own transaction was committed although an answer was lost. If it was not, make sure that
+        it never will be. Return its commit timestamp, or 0. Its locks are removed in the background."""
+        fate = await self._state_of_primary(primary, start_ts, 0, MAX_TS, deadline, must_end=True)
+        if fate.commit_ts:
+            self.in_background(self.end(start_ts, fate.commit_ts, keys, background_deadline()))
+        else:
+            self.roll_back(start_ts, keys)
+        return fate.commit_ts
+
+    def roll_back(self, start_ts: int, keys: Iterable[bytes]) -> None:
+        """Remove the locks of an own transaction in the background, and prevent that late requests lock these keys."""
+
+        async def roll_back(group: Sequence[bytes]) -> None:
+            def request() -> kvrpcpb.BatchRollbackRequest:
+                return kvrpcpb.BatchRollbackRequest(start_version=start_ts, keys=group)
+
+            call = Call("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last=group[-1])
+            await self.regions.run(call, group[0], background_deadline())
+
+        self.in_background(self.regions.by_region(keys, roll_back))
+
+    async def end(self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float) -> None:
+        """Commit or roll back the locks that a transaction has on these keys. Without locks, this changes nothing."""
+
+        async def end(group: Sequence[bytes]) -> None:
+            await self._resolve_lock(start_ts, commit_ts, group, group[0], deadline)
+
+        await self.regions.by_region(keys, end)
+
+    # ---- the state of a transaction
+
+    async def _fate(self, lock: kvrpcpb.LockInfo, reader_ts: int, deadline: float) -> _Fate:
+        start_ts = lock.lock_version
+        if start_ts in self._ended:
+            return self._ended[start_ts]
+        now = await self.timestamps.next(deadline) if lock.lock_ttl else MAX_TS
+        rest_ms = lock.lock_ttl - ms_between(start_ts, now)
+        is_pessimistic = lock.lock_type == kvrpcpb.PessimisticLock
+        fate = await self._state_of_primary(
+            lock.primary_lock,
+            start_ts,
+            reader_ts,
+            now,
+            deadline,
+            must_end=rest_ms < 0,
+            rest_ms=rest_ms,
+            is_pessimistic=is_pessimistic,
+        )
+        if not fate.rest_ms and not is_pessimistic:
+            self._ended[start_ts] = fate._replace(keys=())  # the caller removes the locks on all keys
+            if len(self._ended) > _KEPT:
+                self._ended.popitem(last=False)
+        return fate
+
+    async def _state_of_primary(
+        self,
+        primary: bytes,
+        start_ts: int,
+        reader_ts: int,
+        now: int,
+        deadline: float,
+        *,
+        must_end: bool,
+        rest_ms: int = 0,
+        is_pessimistic: bool = False,
+    ) -> _Fate:
+        """Ask the store of the primary key. If it has expired at ``now``, this ends the transaction. With ``must_end``,
+        this also holds if the primary key was never locked; otherwise its lock may still arrive."""
+        for is_forced in (False, True):
+
+            def request(is_forced: bool = is_forced) -> kvrpcpb.CheckTxnStatusRequest:
+                return kvrpcpb.CheckTxnStatusRequest(
+                    primary_key=primary,
+                    lock_ts=start_ts,
+                    caller_start_ts=reader_ts,
+                    current_ts=now,
+                    rollback_if_not_exist=must_end,
+                    force_sync_commit=is_forced,
+                    resolving_pessimistic_lock=is_pessimistic,
+                    verify_is_primary=True,
+                )
+
+            call = Call("KvCheckTxnStatus", kvrpcpb.CheckTxnStatusResponse, request)
+            answer = await self.regions.run(call, primary, deadline)
+            if answer.error.HasField("txn_not_found") and not must_end:
+                return _Fate(rest_ms=max(1, rest_ms))
+            if answer.error.HasField("primary_mismatch") and is_pessimistic:
+                return _Fate()
+            check_key_error(answer)
+            if not answer.lock_ttl:
+                return _Fate(answer.commit_version)
+            rest_ms = answer.lock_ttl - ms_between(start_ts, now)
+            if rest_ms >= 0 or not answer.lock_info.use_async_commit or is_forced:
+                return _Fate(rest_ms=max(1, rest_ms), is_pushed=answer.action == kvrpcpb.MinCommitTSPushed)
+            fate = await self._state_by_secondaries(answer.lock_info, deadline)
+            if fate is not None:
+                return fate
+        raise AssertionError
+
+    async def _state_by_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _Fate | None:
+        """The end of a transaction with async commit whose primary key is locked; ``None`` if a store has refused async
+        commit, so that only the primary key decides."""
+        locks = [primary]
+        decided: list[int] = []
+
+        async def check(group: Sequence[bytes]) -> None:
+            def request() -> kvrpcpb.CheckSecondaryLocksRequest:
+                return kvrpcpb.CheckSecondaryLocksRequest(keys=group, start_version=primary.lock_version)
+
+            call = Call("KvCheckSecondaryLocks", kvrpcpb.CheckSecondaryLocksResponse, request, last=group[-1])
+            answer = await self.regions.run(call, group[0], deadline)
+            check_key_error(answer)
+            if len(answer.locks) < len(group):
+                decided.append(answer.commit_ts)
+            locks.extend(answer.locks)
+
+        await self.regions.by_region(primary.secondaries, check)
+        keys = (primary.primary_lock, *primary.secondaries)
+        if decided:
+            return _Fate(max(decided), keys=keys)
+        if not all(lock.use_async_commit for lock in locks):
+            return None
+        return _Fate(max(lock.min_commit_ts for lock in locks), keys=keys)
+
+    # ---- removing locks
+
+    async def _remove(self, lock: kvrpcpb.LockInfo, fate: _Fate, deadline: float) -> None:
+        start_ts = lock.lock_version
+        if lock.lock_type == kvrpcpb.PessimisticLock:
+            await self._pessimistic_rollback(lock, deadline)
+        elif lock.txn_size >= _LARGE and not fate.keys:
+            await self._resolve_lock(start_ts, fate.commit_ts, (), lock.key, deadline)
+        else:
+            await self.end(start_ts, fate.commit_ts, fate.keys or (lock.key,), deadline)
+
+    async def _resolve_lock(
+        self, start_ts: int, commit_ts: int, keys: Sequence[bytes], at: bytes, deadline: float
+    ) -> None:
+        """Without ``keys``, remove all locks of the transaction in the Region of ``at``."""
+        call = Call(
+            "KvResolveLock",
+            kvrpcpb.ResolveLockResponse,
+            lambda: kvrpcpb.ResolveLockRequest(start_version=start_ts, commit_version=commit_ts, keys=keys),
+            last=keys[-1] if keys else b"",
+        )
+        check_key_error(await self.regions.run(call, at, deadline))
+
+    async def _pessimistic_rollback(self, lock: kvrpcpb.LockInfo, deadline: float) -> None:
+        def request() -> kvrpcpb.PessimisticRollbackRequest:
+            return kvrpcpb.PessimisticRollbackRequest(
+                start_version=lock.lock_version, for_update_ts=lock.lock_for_update_ts, keys=[lock.key]
+            )
+
+        call = Call("KVPessimisticRollback", kvrpcpb.PessimisticRollbackResponse, request)
+        answer = await self.regions.run(call, lock.key, deadline)
+        if answer.errors:
+            raise CallFailed([key_failure(answer.errors[0])])
+
+
+def background_deadline() -> float:
+    """The deadline of a call in the background that begins now."""
+    return asyncio.get_running_loop().time() + _BACKGROUND_S

@@ -1,0 +1,114 @@
+"""Locks keys before a transaction writes them (``tikv.pessimistic``).
+
+Other transactions then wait, instead of failing with a conflict. A deadlock needs a transaction that locks keys out of
+order. Such a one gives up when the store has let it wait in vain, so no deadlock lasts, also if no store detects it.
+
+Locks last 20 seconds, unless a heartbeat renews them. So those of a client that was killed do not stay for long.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.errors import Failure, Proof
+from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.databases.tikv.txn.commit import wait_for_locks
+from ycsbpy.databases.tikv.txn.locks import Pauses
+from ycsbpy.drivers import access
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.tikv.txn.locks import Locks
+
+__all__ = ["PessimisticLocks"]
+
+_FIRST_PAUSE_S = 0.01
+_LIFE_S = 20.0
+_SPARE_S = 3.0
+"""Locks last at most this much longer than the deadline of their transaction."""
+_DEADLOCK = Failure("deadlock", Proof.ATTEMPT_DEAD, "it waited long for a lock while it held that of a later key")
+
+
+class PessimisticLocks:
+    """The locks of one transaction. They are renewed until its deadline, or until ``release`` or ``stop_renewing``."""
+
+    def __init__(self, locks: Locks, start_ts: int, deadline: float, began: float) -> None:
+        self.keys: set[bytes] = set()
+        self.for_update_ts = start_ts
+        """The latest timestamp at which a key was locked."""
+        self._locks = locks
+        self._start_ts = start_ts
+        self._deadline = deadline
+        self._began = began
+        self._loop = asyncio.get_running_loop()
+        self._renewal: asyncio.TimerHandle | None = None
+        self.primary = b""
+        """The key that was locked first."""
+
+    async def lock(self, key: bytes) -> bytes | None:
+        """Lock a key and return its newest value; ``None`` if it does not exist. Raises ``CallFailed``."""
+        if not self.primary:
+            self.primary = key
+            self._renew_later()
+        self.keys.add(key)  # also if the answer is lost
+        pauses = Pauses(_FIRST_PAUSE_S)
+        while True:
+            call = Call("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._request(key))
+            answer = await self._locks.regions.run(call, key, self._deadline)
+            if not answer.errors:
+                return None if answer.not_founds and answer.not_founds[0] else answer.values[0]
+            if any(error.HasField("conflict") for error in answer.errors):  # a newer version exists by now
+                self.for_update_ts = await self._locks.timestamps.next(self._deadline)
+                continue
+            is_held = await wait_for_locks(answer.errors, self._locks, self._start_ts, pauses, self._deadline)
+            if is_held and key < max(self.keys):
+                raise CallFailed([_DEADLOCK])
+
+    def release(self) -> None:
+        """Remove the locks in the background."""
+        self.stop_renewing()
+        keys, self.keys = self.keys, set()
+        if keys:
+            self._locks.roll_back(self._start_ts, keys)
+
+    def stop_renewing(self) -> None:
+        """Send no more heartbeats."""
+        if self._renewal is not None:
+            self._renewal.cancel()
+
+    def _renew_later(self) -> None:
+        if self._loop.time() + access.RENEWAL_S < self._deadline:
+            self._renewal = self._loop.call_later(access.RENEWAL_S, self._renew)
+
+    def _renew(self) -> None:
+        """The primary's lock decides how long all locks last."""
+
+        def request() -> kvrpcpb.TxnHeartBeatRequest:
+            return kvrpcpb.TxnHeartBeatRequest(
+                primary_lock=self.primary, start_version=self._start_ts, advise_lock_ttl=self._ttl_ms()
+            )
+
+        async def beat() -> None:
+            call = Call("KvTxnHeartBeat", kvrpcpb.TxnHeartBeatResponse, request)
+            await self._locks.regions.run(call, self.primary, self._deadline)
+
+        self._locks.in_background(beat())
+        self._renew_later()
+
+    def _ttl_ms(self) -> int:
+        """The time to live of a lock, which counts from the start of its transaction."""
+        end = min(self._loop.time() + _LIFE_S, self._deadline + _SPARE_S)
+        return round(1000 * (end - self._began))
+
+    def _request(self, key: bytes) -> kvrpcpb.PessimisticLockRequest:
+        return kvrpcpb.PessimisticLockRequest(
+            mutations=[kvrpcpb.Mutation(op=kvrpcpb.PessimisticLock, key=key)],
+            primary_lock=self.primary,
+            start_version=self._start_ts,
+            lock_ttl=self._ttl_ms(),
+            for_update_ts=self.for_update_ts,
+            is_first_lock=key == self.primary,
+            return_values=True,
+            min_commit_ts=self.for_update_ts + 1,
+        )

@@ -1,0 +1,132 @@
+"""Reads all keys as they were at one timestamp."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.tikv.errors import key_failure
+from ycsbpy.databases.tikv.lock_questions import LockState
+from ycsbpy.databases.tikv.region_calls import MOST_SCANNED, Call, CallFailed
+from ycsbpy.databases.tikv.txn.locks import Pauses
+from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.databases.tikv.txn.locks import Locks
+
+__all__ = ["Snapshot"]
+
+_FIRST_PAUSE_S = 0.002
+
+
+class Snapshot:
+    """The data at one timestamp. Keys are those of requests. All methods raise ``CallFailed``."""
+
+    def __init__(self, locks: Locks, timestamp: int, deadline: float) -> None:
+        self.timestamp = timestamp
+        self._locks = locks
+        self._deadline = deadline
+        self._ignored: set[int] = set()
+        """Start timestamps of transactions whose changes this snapshot does not contain."""
+        self._committed: set[int] = set()
+        """Those whose changes it contains, although their locks may still be there."""
+
+    async def get(self, key: bytes) -> bytes | None:
+        """Return the value; ``None`` if the key does not exist."""
+
+        def request() -> kvrpcpb.GetRequest:
+            return kvrpcpb.GetRequest(context=self._context(), key=key, version=self.timestamp)
+
+        answer = await self._run(Call("KvGet", kvrpcpb.GetResponse, request), key)
+        return None if answer.not_found else answer.value
+
+    async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
+        """Return the values of the keys that exist."""
+        values: dict[bytes, bytes] = {}
+
+        async def get(group: Sequence[bytes]) -> None:
+            def request() -> kvrpcpb.BatchGetRequest:
+                return kvrpcpb.BatchGetRequest(context=self._context(), keys=group, version=self.timestamp)
+
+            call = Call("KvBatchGet", kvrpcpb.BatchGetResponse, request, last=group[-1])
+            answer = await self._run(call, group[0])
+            values.update(await self._without_locks(answer.pairs))
+
+        await self._locks.regions.by_region(keys, get)
+        return values
+
+    async def scan(
+        self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
+    ) -> list[tuple[bytes, bytes]]:
+        """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
+        pairs: list[tuple[bytes, bytes]] = []
+        pauses = Pauses(_FIRST_PAUSE_S)
+        while len(pairs) < count and start < end:
+            left = min(count - len(pairs), MOST_SCANNED)
+            request = partial(
+                kvrpcpb.ScanRequest,
+                context=self._context(),
+                start_key=end if reverse else start,
+                end_key=start if reverse else end,
+                limit=left,
+                version=self.timestamp,
+                reverse=reverse,
+                key_only=keys_only,
+            )
+            call = Call("KvScan", kvrpcpb.ScanResponse, request)
+            answer, rest = await self._locks.regions.run_scan(call, start, end, self._deadline, reverse=reverse)
+            if answer.HasField("error"):
+                await self._get_past_lock(answer.error, pauses)
+                continue
+            pairs += await self._without_locks(answer.pairs)
+            if len(answer.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
+                last = _key(answer.pairs[-1])
+                rest = (start, last) if reverse else (last + b"\0", end)
+            start, end = rest
+        if keys_only:  # those that were locked were read with their values
+            return [(key, b"") for key, _ in pairs]
+        return pairs
+
+    def _context(self) -> kvrpcpb.Context:
+        return kvrpcpb.Context(resolved_locks=self._ignored, committed_locks=self._committed)
+
+    async def _run(self, call: Call[Any], key: bytes) -> Any:
+        """Repeat a call until no lock prevents the whole answer."""
+        pauses = Pauses(_FIRST_PAUSE_S)
+        while True:
+            answer = await self._locks.regions.run(call, key, self._deadline)
+            if not answer.HasField("error"):
+                return answer
+            await self._get_past_lock(answer.error, pauses)
+
+    async def _without_locks(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
+        """Read the keys again that were locked."""
+        found: list[tuple[bytes, bytes]] = []
+        for pair in pairs:
+            if not pair.HasField("error"):
+                found.append((pair.key, pair.value))
+                continue
+            await self._get_past_lock(pair.error, Pauses(_FIRST_PAUSE_S))
+            value = await self.get(_key(pair))
+            if value is not None:
+                found.append((_key(pair), value))
+        return found
+
+    async def _get_past_lock(self, error: kvrpcpb.KeyError, pauses: Pauses) -> None:
+        """Wait until the lock that has caused an error can be ignored."""
+        if not error.HasField("locked"):
+            raise CallFailed([key_failure(error)])
+        lock = error.locked
+        answer = await self._locks.resolve(lock, self.timestamp, self._deadline, is_write=False)
+        if answer.state is LockState.ALIVE:
+            await pauses.wait(answer.pause_ms, lock, self._deadline)
+        elif answer.state is LockState.COMMITTED:
+            self._committed.add(lock.lock_version)
+        else:
+            self._ignored.add(lock.lock_version)
+
+
+def _key(pair: kvrpcpb.KvPair) -> bytes:
+    return pair.key or pair.error.locked.key

@@ -1,0 +1,126 @@
+"""Timestamps from PD's ``Tso`` stream. One request serves all callers that wait.
+
+A timestamp has 46 bits for milliseconds since 1970 and 18 bits for a counter. PD never gives out one that is smaller
+than an earlier one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from ycsbpy.databases.tikv.errors import Failure, Proof
+from ycsbpy.databases.tikv.pd_client import Calls
+from ycsbpy.databases.tikv.region_calls import CallFailed, connect
+from ycsbpy.errors import ClusterError
+from ycsbpy.proto import pdpb_pb2 as pdpb
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.tikv.pd_client import PdClient
+
+__all__ = ["MAX_TS", "Timestamps", "after_ms", "ms_between"]
+
+MAX_TS = 2**64 - 1
+"""Later than all timestamps."""
+
+_COUNTER_BITS = 18
+_MOST = 10_000
+"""The maximum number of timestamps in one request."""
+_ANSWER_S = 3.0
+_FIRST_PAUSE_S = 0.01
+_LONGEST_PAUSE_S = 0.5
+
+
+def ms_between(earlier: int, later: int) -> int:
+    """The milliseconds from one timestamp to another."""
+    return (later >> _COUNTER_BITS) - (earlier >> _COUNTER_BITS)
+
+
+def after_ms(timestamp: int, milliseconds: int) -> int:
+    """The timestamp that is later by this time."""
+    return timestamp + (milliseconds << _COUNTER_BITS)
+
+
+class Timestamps:
+    """PD's timestamps for one event loop. If PD's leader changes, the new one is asked."""
+
+    def __init__(self, client: PdClient, credentials: grpc.ChannelCredentials | None) -> None:
+        self._client = client
+        self._credentials = credentials
+        self._calls = Calls()
+        self._waiting: list[asyncio.Future[int]] = []
+        self._asking: asyncio.Task[None] | None = None
+        self._channel: grpc.aio.Channel | None = None
+        self._stream: Any = None
+        self._problem = ""
+
+    async def close(self) -> None:
+        """Close the connection. Callers that still wait are cancelled."""
+        self._calls.cancel()
+        if self._asking is not None:
+            self._asking.cancel()
+        for waiter in self._waiting:
+            waiter.cancel()
+        await self._disconnect()
+
+    async def next(self, deadline: float) -> int:
+        """Return a timestamp that is larger than all that PD gave out before this call. Raises ``CallFailed``."""
+        waiter: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+        self._waiting.append(waiter)
+        if self._asking is None or self._asking.done():
+            self._asking = asyncio.create_task(self._ask_while_needed())
+        try:
+            async with asyncio.timeout_at(deadline):
+                return await waiter
+        except TimeoutError:
+            raise CallFailed([Failure("no_timestamp", Proof.ATTEMPT_DEAD, self._problem)]) from None
+
+    async def _ask_while_needed(self) -> None:
+        pause = _FIRST_PAUSE_S
+        while self._waiting:
+            group, self._waiting = self._waiting[:_MOST], self._waiting[_MOST:]
+            try:
+                async with asyncio.timeout(_ANSWER_S):
+                    last = await self._ask(len(group))
+            except (ClusterError, grpc.aio.AioRpcError, grpc.aio.UsageError, asyncio.InvalidStateError) as error:
+                self._problem = str(getattr(error, "details", lambda: None)() or error)
+            except TimeoutError:
+                self._problem = "PD did not answer in time"
+            else:
+                for timestamp, waiter in enumerate(group, last - len(group) + 1):
+                    if not waiter.done():
+                        waiter.set_result(timestamp)
+                pause = _FIRST_PAUSE_S
+                continue
+            self._waiting[:0] = [waiter for waiter in group if not waiter.done()]
+            await self._disconnect()
+            self._client.forget_leader()
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE_S)
+
+    async def _ask(self, count: int) -> int:
+        """Ask for timestamps and return the largest of them."""
+        if self._stream is None:
+            leader = await asyncio.to_thread(self._client.find_leader, self._calls)
+            self._channel = connect(leader, self._credentials)
+            method: Any = self._channel.stream_stream(
+                "/pdpb.PD/Tso",
+                request_serializer=pdpb.TsoRequest.SerializeToString,
+                response_deserializer=pdpb.TsoResponse.FromString,
+            )
+            self._stream = method()
+        header = pdpb.RequestHeader(cluster_id=self._client.cluster_id)
+        await self._stream.write(pdpb.TsoRequest(header=header, count=count))
+        answer = await self._stream.read()
+        if answer is grpc.aio.EOF:
+            raise ClusterError("PD has closed the stream of timestamps")
+        if answer.header.error.type:
+            raise ClusterError(answer.header.error.message)
+        return int(answer.timestamp.physical << _COUNTER_BITS) + int(answer.timestamp.logical)
+
+    async def _disconnect(self) -> None:
+        channel, self._channel, self._stream = self._channel, None, None
+        if channel is not None:
+            await channel.close()

@@ -1,0 +1,60 @@
+"""Registers the database servers. This imports neither their drivers nor the libraries that those need."""
+
+from __future__ import annotations
+
+import importlib.util
+import re
+from pkgutil import resolve_name
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.server_entry import ServerEntry
+
+__all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "incomplete_extra", "missing_library"]
+
+_ENTRIES = (
+    "ycsbpy.databases.mysql.entry:MYSQL",
+    "ycsbpy.databases.postgres.entry:POSTGRESQL",
+    "ycsbpy.databases.redis.entry:REDIS",
+    "ycsbpy.databases.etcd.entry:ETCD",
+    "ycsbpy.databases.mongodb.entry:MONGODB",
+)
+SERVERS: tuple[ServerEntry, ...] = tuple(map(resolve_name, _ENTRIES))
+SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
+"""By go-ycsb's names. A plugin of the same name comes first, because it may be older than our driver."""
+
+
+def aliases() -> list[str]:
+    """The names whose driver has an earlier name."""
+    return [alias for server in SERVERS for alias in server.aliases]
+
+
+def missing_library(name: str) -> str:
+    """The line for the user if the driver of that name lacks a library; otherwise an empty string."""
+    missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
+    if not missing:
+        return ""
+    return f"{name} needs {' and '.join(missing)}; {SERVER_DRIVERS[name].install_hint()}"
+
+
+def incomplete_extra(name: str) -> str:
+    """The line for the user if any package of that driver's extra is missing or too old; otherwise an empty string."""
+    server = SERVER_DRIVERS[name]
+    lacking = [requirement for requirement in server.extra if not _is_installed(requirement)]
+    if not lacking:
+        return ""
+    return f"{name} needs {' and '.join(lacking)}; {server.install_hint()}"
+
+
+def _is_installed(requirement: str) -> bool:
+    from importlib import metadata
+
+    package, _, oldest = requirement.partition(">=")
+    try:
+        return _numbers_of(metadata.version(package)) >= _numbers_of(oldest)
+    except metadata.PackageNotFoundError:
+        return False
+
+
+def _numbers_of(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]

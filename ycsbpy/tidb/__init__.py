@@ -1,1 +1,0 @@
-"""TiDB's side of a job. What its driver needs is in ``drivers/servers/sql/tidb``."""
