@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from processes import port_is_open, until
-from servers import Redis, RedisCluster
+from servers import Redis, RedisCluster, eventually
 
 
 class Twemproxy(Redis):
@@ -62,12 +62,12 @@ class RedisWithReplica(RedisCluster):
         super().set_up()
         self.cli("cluster", "meet", "127.0.0.1", self.port, self.bus_ports[self.port], port=self.replica)
         master = self.cli("cluster", "myid")
-        assert until(lambda: self.cli("cluster", "replicate", master, port=self.replica) == "OK")
+        assert eventually(lambda: self.cli("cluster", "replicate", master, port=self.replica) == "OK")
 
     def wait_for_replica(self) -> None:
         """Wait until the replica has its master's keys and could win an election."""
         assert until(lambda: "master_link_status:up" in self.cli("info", "replication", port=self.replica))
-        assert until(lambda: self.cli("dbsize", port=self.replica) == self.cli("dbsize"))
+        assert eventually(lambda: self.cli("dbsize", port=self.replica) == self.cli("dbsize"))
         assert until(lambda: all("slave" in self.cli("cluster", "nodes", port=port) for port in self.ports))
         # The replica learns of the other masters only from its own master, and needs their votes.
         assert until(lambda: "cluster_state:ok" in self.cli("cluster", "info", port=self.replica))

@@ -22,7 +22,7 @@ from processes import port_is_open, reserved_port, until
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from ycsbpy.processes.child import Child
@@ -125,8 +125,10 @@ class Server(ABC):
         for command in self.commands():
             words = [*UNSANITIZED, *map(str, command)]
             self._children.append(self._supervisor.start(self.name, words, log, stop_signal=signal.SIGKILL, group=True))
-        until(lambda: self._has_ended() or self.is_ready(), self.up_s)
-        assert self.is_ready(), f"{self.name} has not started:\n{log_tail(log, 30)}"
+        is_up = False
+        with contextlib.suppress(ProgramError):  # the server's log says more
+            is_up = eventually(lambda: self._has_ended() or self.is_ready(), self.up_s) and self.is_ready()
+        assert is_up, f"{self.name} has not started:\n{log_tail(log, 30)}"
 
     def _has_ended(self) -> bool:
         return not all(_is_alive(child.pid) for child in self._children)
@@ -193,10 +195,28 @@ def _is_alive(pid: int) -> bool:
         return False
 
 
+class ProgramError(Exception):
+    """A client program has failed. The message has its output."""
+
+
 def output_of(*command: object) -> str:
-    """Run a client program, and return its output. It may fail."""
+    """Run a client program, and return its output. Raises ``ProgramError`` if it fails."""
     words = [str(word) for word in command]
-    return subprocess.run([*UNSANITIZED, *words], capture_output=True, text=True, check=False, timeout=UP_S).stdout
+    done = subprocess.run([*UNSANITIZED, *words], capture_output=True, text=True, check=False, timeout=UP_S)
+    if done.returncode:
+        raise ProgramError(f"{words[0]} ended with exit code {done.returncode}: {done.stderr or done.stdout}")
+    return done.stdout
+
+
+def eventually(condition: Callable[[], object], within_s: float = UP_S) -> bool:
+    """Wait until a condition holds whose client program fails at first. A program that keeps failing raises."""
+
+    def holds() -> bool:
+        with contextlib.suppress(ProgramError):
+            return bool(condition())
+        return False
+
+    return until(holds, within_s) or bool(condition())
 
 
 class Redis(Server):
@@ -233,7 +253,7 @@ class Redis(Server):
         return [*command, "--tls-cert-file", self.pem("server"), "--tls-key-file", self.pem("server-key")]
 
     def cli(self, *words: object, port: int = 0) -> str:
-        command: list[object] = ["redis-cli", "-h", "127.0.0.1", "-p", port or self.port]
+        command: list[object] = ["redis-cli", "-e", "-h", "127.0.0.1", "-p", port or self.port]
         if self.certificates:
             command += ["-a", PASSWORD, "--tls", "--cacert", self.pem("ca")]
             command += ["--cert", self.pem("client"), "--key", self.pem("client-key")]
