@@ -185,6 +185,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--not-quick", action="store_true", help="leave out what pytest runs without arguments")
+    parser.addoption("--cpu-times", metavar="FILE", help="list the CPU seconds of each test in this file")
     parser.addoption("--real", action="store_true", help="give tests real clusters; .ci/real passes this")
     parser.addoption("--tiup-version", default="", help="with --real: let TiUP start playgrounds of this version")
 
@@ -192,6 +193,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     for plugin in ("fewer_cases", "left_open", "skipped_tests", "also_on_tidb"):
         config.pluginmanager.import_plugin(plugin)
+    if config.getoption("cpu_times"):
+        config.pluginmanager.import_plugin("cpu_times")
     config.addinivalue_line("markers", "real(only=False): .ci/real runs it; with only=True, it is skipped elsewhere")
 
 
