@@ -1,7 +1,10 @@
 """A wholesaler after the definition of TPC-C, for PostgreSQL and MySQL. Its figures are no TPC results.
 
 -p warehouses=N sets the size; a warehouse has about 500,000 rows. Each payment updates its warehouse, so with many
-clients for each warehouse, they wait for each other. The rate of new_order corresponds to tpmC.
+clients for each warehouse, they wait for each other. The new orders per minute are an unofficial tpmC.
+
+The definition leaves open how a transaction is divided into statements. This model divides it as go-tpc does, so that
+results are comparable. TiDB can keep the plan of each statement in its plan cache.
 
 It departs from the definition in these ways:
 - There are no terminals, no keying and think times, and no limit of ten clients for each warehouse.
@@ -12,7 +15,6 @@ It departs from the definition in these ways:
 """
 # ruff: noqa: S608, DTZ005  only constants are pasted into statements, and the tables have local times
 
-from collections.abc import Iterable
 from datetime import datetime
 from decimal import Decimal
 from functools import cache
@@ -57,6 +59,7 @@ tpcc = Scenario("tpcc", tables=list(TABLES))
 tpcc.parameter("warehouses", 1, "The number of warehouses.", minimum=1)
 tpcc.parameter("items", 100_000, "The number of items; fewer are for quick trials.", minimum=1, maximum=100_000)
 tpcc.parameter("customers", 3000, "The customers of a district; fewer are for quick trials.", minimum=1, maximum=3000)
+tpcc.parameter("random_warehouse", False, "Draw a warehouse for each transaction, as go-tpc does.")
 
 
 # ---- values
@@ -177,27 +180,30 @@ async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
 async def add_indexes(db: Db) -> None:
     await db.sql("CREATE INDEX tpcc_customer_names ON tpcc_customer (c_w_id, c_d_id, c_last, c_first)")
     await db.sql("CREATE INDEX tpcc_customer_orders ON tpcc_orders (o_w_id, o_d_id, o_c_id, o_id)")
+    await db.sql("CREATE INDEX tpcc_history_warehouses ON tpcc_history (h_w_id)")
+    await db.sql("CREATE INDEX tpcc_history_payers ON tpcc_history (h_c_w_id)")
 
 
 # ---- the five transactions
 
 THE_DISTRICT = "d_w_id = $1 AND d_id = $2"
 THE_CUSTOMER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
-THE_ORDER = "o_w_id = $1 AND o_d_id = $2 AND o_id = $3"
-ITS_LINES = "ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id = $3"
-DISTRICT_INFO = " ".join(f"WHEN {district} THEN {column}" for district, column in enumerate(DISTRICT_INFOS, 1))
+THE_ORDERS = "(o_w_id, o_d_id, o_id) IN ($1)"
+THEIR_LINES = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
 
 
 class Line(NamedTuple):
-    """A line of a new order. Sorted lines lock their stock in the same order in all clients, without deadlocks."""
+    """A line of a new order."""
 
     supplier: int
     item: int
     quantity: int
 
 
-def home_warehouse(db: Db, draw: Draw, warehouses: int, clients: int) -> int:
-    """The warehouse of this client. With fewer clients than warehouses, a client has several, and draws one."""
+def choose_warehouse(db: Db, draw: Draw, warehouses: int, clients: int, random_warehouse: bool) -> int:
+    """The warehouse of a transaction. A client keeps its home warehouse, or has several if there are few clients."""
+    if random_warehouse:
+        return draw.between(1, warehouses)
     return draw.choice(range(db.client % warehouses, warehouses, clients)) + 1
 
 
@@ -219,22 +225,35 @@ async def find_customer(db: Db, draw: Draw, warehouse: int, district: int, custo
     return int(namesakes[(len(namesakes) - 1) // 2][0])
 
 
-async def look_up_offers(db: Db, district: int, lines: Iterable[Line]) -> dict[tuple[int, int], tuple[Decimal, str]]:
-    """The price and the district's information for each supplier and item that exists."""
-    offers = {}
-    for supplier in {line.supplier for line in lines}:
-        rows = await db.sql(
-            f"""SELECT i_id, i_price, CASE $1 {DISTRICT_INFO} END, i_name, i_data, s_quantity, s_data
-                FROM tpcc_item JOIN tpcc_stock ON s_i_id = i_id WHERE s_w_id = $2 AND i_id IN ($3)""",
-            *(district, supplier, [line.item for line in lines if line.supplier == supplier]),
+async def take_from_stock(db: Db, home: int, district: int, lines: list[Line]) -> list[str]:
+    """Lock and reduce the stock for the lines of an order. Returns the district's information for each line."""
+    rows = await db.sql(
+        f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(DISTRICT_INFOS)} FROM tpcc_stock
+            WHERE (s_w_id, s_i_id) IN ($1) FOR UPDATE""",
+        [(line.supplier, line.item) for line in lines],
+    )
+    in_stock, infos = {}, {}
+    for supplier, item, quantity, _description, *district_infos in rows:
+        in_stock[supplier, item] = quantity
+        infos[supplier, item] = district_infos[district - 1]
+    for supplier, item, quantity in lines:
+        in_stock[supplier, item] -= quantity
+        if in_stock[supplier, item] < 10:
+            in_stock[supplier, item] += 91
+        await db.sql(
+            """UPDATE tpcc_stock SET s_quantity = $3, s_ytd = s_ytd + $4, s_order_cnt = s_order_cnt + 1,
+                s_remote_cnt = s_remote_cnt + $5 WHERE s_w_id = $1 AND s_i_id = $2""",
+            *(supplier, item, in_stock[supplier, item], quantity, int(supplier != home)),
         )
-        offers.update({(supplier, item): (price, info) for item, price, info, *_ in rows})
-    return offers
+    return [infos[line.supplier, line.item] for line in lines]
 
 
 @tpcc.operation(weight=45, transaction=True)
-async def new_order(db: Db, draw: Draw, warehouses: int, items: int, customers: int, threadcount: int) -> None:
-    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, DISTRICTS)
+async def new_order(
+    db: Db, draw: Draw, warehouses: int, items: int, customers: int, threadcount: int, random_warehouse: bool
+) -> None:
+    warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
+    district = draw.between(1, DISTRICTS)
     customer = skewed(draw, 1023, 259, customers)
     lines = sorted(
         Line(sometimes_remote(draw, 0.01, warehouse, warehouses), skewed(draw, 8191, 7911, items), draw.between(1, 10))
@@ -248,67 +267,70 @@ async def new_order(db: Db, draw: Draw, warehouses: int, items: int, customers: 
             FROM tpcc_customer JOIN tpcc_warehouse ON w_id = c_w_id WHERE {THE_CUSTOMER}""",
         *(warehouse, district, customer),
     )
-    await db.sql(f"UPDATE tpcc_district SET d_next_o_id = d_next_o_id + 1 WHERE {THE_DISTRICT}", warehouse, district)
     [(order, _tax)] = await db.sql(
-        f"SELECT d_next_o_id - 1, d_tax FROM tpcc_district WHERE {THE_DISTRICT}", warehouse, district
+        f"SELECT d_next_o_id, d_tax FROM tpcc_district WHERE {THE_DISTRICT} FOR UPDATE", warehouse, district
     )
+    await db.sql(f"UPDATE tpcc_district SET d_next_o_id = $3 WHERE {THE_DISTRICT}", warehouse, district, order + 1)
     key = (warehouse, district, order)
     is_local = all(line.supplier == warehouse for line in lines)
     await insert(db, "tpcc_orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
     await insert(db, "tpcc_new_order", key)
 
-    offers = await look_up_offers(db, district, lines)
+    ordered = [line.item for line in lines]
+    found = await db.sql("SELECT i_id, i_price, i_name, i_data FROM tpcc_item WHERE i_id IN ($1)", ordered)
+    prices = {item: price for item, price, _name, _description in found}
+    if prices.keys() != set(ordered):
+        raise Rollback
+    infos = await take_from_stock(db, warehouse, district, lines)
     rows = []
     for number, (supplier, item, quantity) in enumerate(lines, 1):
-        if (supplier, item) not in offers:
-            raise Rollback
-        price, info = offers[supplier, item]
-        await db.sql(
-            """UPDATE tpcc_stock SET s_quantity = s_quantity - $3 + CASE WHEN s_quantity - $3 < 10 THEN 91 ELSE 0 END,
-                s_ytd = s_ytd + $3, s_order_cnt = s_order_cnt + 1, s_remote_cnt = s_remote_cnt + $4
-                WHERE s_w_id = $1 AND s_i_id = $2""",
-            *(supplier, item, quantity, int(supplier != warehouse)),
-        )
-        rows.append((*key, number, item, supplier, None, quantity, quantity * price, info))
+        amount = float(quantity * prices[item])  # TiDB would need a plan for each pattern of the lengths of decimals
+        rows.append((*key, number, item, supplier, None, quantity, amount, infos[number - 1]))
     await insert(db, "tpcc_order_line", *rows)
 
 
 @tpcc.operation(weight=43, transaction=True)
-async def payment(db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int) -> None:
-    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, DISTRICTS)
+async def payment(
+    db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int, random_warehouse: bool
+) -> None:
+    warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
+    district = draw.between(1, DISTRICTS)
     amount = draw.between(100, 500_000) * CENT
-    await db.sql("UPDATE tpcc_warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
     await db.sql(f"UPDATE tpcc_district SET d_ytd = d_ytd + $3 WHERE {THE_DISTRICT}", warehouse, district, amount)
-    [(warehouse_name, district_name, *_addresses)] = await db.sql(
-        f"""SELECT w_name, d_name, w_street_1, w_street_2, w_city, w_state, w_zip, d_street_1, d_street_2, d_city,
-            d_state, d_zip FROM tpcc_district JOIN tpcc_warehouse ON w_id = d_w_id WHERE {THE_DISTRICT}""",
+    [(district_name, *_address)] = await db.sql(
+        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM tpcc_district WHERE {THE_DISTRICT}",
         *(warehouse, district),
+    )
+    await db.sql("UPDATE tpcc_warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
+    [(warehouse_name, *_address)] = await db.sql(
+        "SELECT w_name, w_street_1, w_street_2, w_city, w_state, w_zip FROM tpcc_warehouse WHERE w_id = $1", warehouse
     )
 
     payer_warehouse = sometimes_remote(draw, 0.15, warehouse, warehouses)
     payer_district = district if payer_warehouse == warehouse else draw.between(1, DISTRICTS)
     payer = (payer_warehouse, payer_district, await find_customer(db, draw, payer_warehouse, payer_district, customers))
-    await db.sql(
-        f"""UPDATE tpcc_customer SET c_balance = c_balance - $4, c_ytd_payment = c_ytd_payment + $4,
-            c_payment_cnt = c_payment_cnt + 1 WHERE {THE_CUSTOMER}""",
-        *(*payer, amount),
-    )
     [(credit, *_details)] = await db.sql(
         f"""SELECT c_credit, c_first, c_middle, c_last, c_street_1, c_street_2, c_city, c_state, c_zip, c_phone,
-            c_since, c_credit_lim, c_discount, c_balance FROM tpcc_customer WHERE {THE_CUSTOMER}""",
+            c_since, c_credit_lim, c_discount, c_balance FROM tpcc_customer WHERE {THE_CUSTOMER} FOR UPDATE""",
         *payer,
     )
+    pay = "c_balance = c_balance - $4, c_ytd_payment = c_ytd_payment + $4, c_payment_cnt = c_payment_cnt + 1"
     if credit == "BC":  # bad credit
         [(notes,)] = await db.sql(f"SELECT c_data FROM tpcc_customer WHERE {THE_CUSTOMER}", *payer)
         notes = " ".join(map(str, (*payer, warehouse, district, amount, notes)))
-        await db.sql(f"UPDATE tpcc_customer SET c_data = $4 WHERE {THE_CUSTOMER}", *payer, notes[:500])
+        await db.sql(f"UPDATE tpcc_customer SET {pay}, c_data = $5 WHERE {THE_CUSTOMER}", *payer, amount, notes[:500])
+    else:
+        await db.sql(f"UPDATE tpcc_customer SET {pay} WHERE {THE_CUSTOMER}", *payer, amount)
     place = f"{warehouse_name}    {district_name}"
     await insert(db, "tpcc_history", (*payer, warehouse, district, datetime.now(), amount, place))
 
 
 @tpcc.operation(weight=4, transaction=True)
-async def order_status(db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int) -> None:
-    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, DISTRICTS)
+async def order_status(
+    db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int, random_warehouse: bool
+) -> None:
+    warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
+    district = draw.between(1, DISTRICTS)
     customer = (warehouse, district, await find_customer(db, draw, warehouse, district, customers))
     await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM tpcc_customer WHERE {THE_CUSTOMER}", *customer)
     [(order, _entered_at, _carrier)] = await db.sql(
@@ -317,41 +339,54 @@ async def order_status(db: Db, draw: Draw, warehouses: int, customers: int, thre
         *customer,
     )
     await db.sql(
-        f"SELECT ol_i_id, ol_supply_w_id, ol_quantity, ol_amount, ol_delivery_d FROM tpcc_order_line WHERE {ITS_LINES}",
+        """SELECT ol_i_id, ol_supply_w_id, ol_quantity, ol_amount, ol_delivery_d FROM tpcc_order_line
+            WHERE ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id = $3""",
         *(warehouse, district, order),
     )
 
 
 @tpcc.operation(weight=4, transaction=True)
-async def delivery(db: Db, draw: Draw, warehouses: int, threadcount: int) -> None:
-    warehouse, carrier = home_warehouse(db, draw, warehouses, threadcount), draw.between(1, 10)
-    for district in range(1, DISTRICTS + 1):
+async def delivery(db: Db, draw: Draw, warehouses: int, threadcount: int, random_warehouse: bool) -> None:
+    warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
+    carrier = draw.between(1, 10)
+    orders = []
+    for district in range(1, DISTRICTS + 1):  # before any write, after which TiDB would read far beyond the LIMIT
         oldest = await db.sql(
             """SELECT no_o_id FROM tpcc_new_order WHERE no_w_id = $1 AND no_d_id = $2
                 ORDER BY no_o_id LIMIT 1 FOR UPDATE""",
             *(warehouse, district),
         )
-        if not oldest:
+        if oldest:
+            orders.append((warehouse, district, oldest[0][0]))
+        else:
             db.count("districts without an order to deliver")
-            continue
-        order = (warehouse, district, oldest[0][0])
-        await db.sql("DELETE FROM tpcc_new_order WHERE no_w_id = $1 AND no_d_id = $2 AND no_o_id = $3", *order)
-        await db.sql(f"UPDATE tpcc_orders SET o_carrier_id = $4 WHERE {THE_ORDER}", *order, carrier)
-        await db.sql(f"UPDATE tpcc_order_line SET ol_delivery_d = CURRENT_TIMESTAMP WHERE {ITS_LINES}", *order)
+    if not orders:
+        return
+
+    # Each read follows the update of its rows, so it also sees an order that is newer than the transaction's snapshot.
+    await db.sql("DELETE FROM tpcc_new_order WHERE (no_w_id, no_d_id, no_o_id) IN ($1)", orders)
+    await db.sql(f"UPDATE tpcc_orders SET o_carrier_id = $2 WHERE {THE_ORDERS}", orders, carrier)
+    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM tpcc_orders WHERE {THE_ORDERS}", orders)
+    await db.sql(f"UPDATE tpcc_order_line SET ol_delivery_d = $2 WHERE {THEIR_LINES}", orders, datetime.now())
+    totals = await db.sql(
+        f"SELECT ol_d_id, SUM(ol_amount) FROM tpcc_order_line WHERE {THEIR_LINES} GROUP BY ol_d_id", orders
+    )
+    for (district, customer), (_, total) in zip(sorted(buyers), sorted(totals), strict=True):
         await db.sql(
-            f"""UPDATE tpcc_customer SET c_delivery_cnt = c_delivery_cnt + 1,
-                c_balance = c_balance + (SELECT SUM(ol_amount) FROM tpcc_order_line WHERE {ITS_LINES})
-                WHERE c_w_id = $1 AND c_d_id = $2 AND c_id = (SELECT o_c_id FROM tpcc_orders WHERE {THE_ORDER})""",
-            *order,
+            f"""UPDATE tpcc_customer SET c_balance = c_balance + $4, c_delivery_cnt = c_delivery_cnt + 1
+                WHERE {THE_CUSTOMER}""",
+            *(warehouse, district, customer, total),
         )
 
 
 @tpcc.operation(weight=4, transaction=True)
-async def stock_level(db: Db, draw: Draw, warehouses: int, threadcount: int) -> None:
-    warehouse, district = home_warehouse(db, draw, warehouses, threadcount), db.client // warehouses % DISTRICTS + 1
+async def stock_level(db: Db, draw: Draw, warehouses: int, threadcount: int, random_warehouse: bool) -> None:
+    warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
+    district = draw.between(1, DISTRICTS) if random_warehouse else db.client // warehouses % DISTRICTS + 1
     [(next_order,)] = await db.sql(f"SELECT d_next_o_id FROM tpcc_district WHERE {THE_DISTRICT}", warehouse, district)
     await db.sql(
-        """SELECT COUNT(DISTINCT s_i_id) FROM tpcc_order_line JOIN tpcc_stock ON s_w_id = ol_w_id AND s_i_id = ol_i_id
+        """SELECT /*+ INL_JOIN(tpcc_stock) */ COUNT(DISTINCT s_i_id)
+            FROM tpcc_order_line JOIN tpcc_stock ON s_w_id = $1 AND s_i_id = ol_i_id
             WHERE ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id BETWEEN $3 AND $4 AND s_quantity < $5""",
         *(warehouse, district, next_order - 20, next_order - 1, draw.between(10, 20)),
     )

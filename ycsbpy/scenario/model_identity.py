@@ -42,7 +42,7 @@ IDENTITIES = {
     "oltp": Identity("e0d34c9f", ("tables",), checksum_in_0_4="8fcf0ee2"),
     "sessions": Identity("afee23d9", ("lifetime", "size")),
     "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab"),
-    "tpcc": Identity("7451d53a", ("customers", "items", "warehouses")),
+    "tpcc": Identity("c3a9e517", ("customers", "items", "warehouses")),
 }
 
 
