@@ -50,6 +50,7 @@ SUMS = {
     "records_by_kind": ({"item": 2}, {"item": 3, "shop": 1}, {"item": 5, "shop": 1}),
     "engine": ("native", "python", "mixed"),
     "why_python": ("", "a reason", "a reason"),
+    "sql_scenario": ("", "oltp", "oltp"),
     "series": ({"READ": READS}, {"SCAN": READS}, {"READ": READS, "SCAN": READS}),
     "inner": ({"READ": READS}, {"UPDATE": READS}, {"READ": READS, "UPDATE": READS}),
     "windows": ((), RUN.windows, RUN.windows),

@@ -136,6 +136,7 @@ def test_details_tell_how_operations_ended() -> None:
         )
     )
     assert told == [
+        ("Overall", "mean 400 µs, p95 1.0 ms"),
         (
             "Operations",
             (

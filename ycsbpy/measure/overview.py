@@ -36,6 +36,8 @@ class Glance:
     p99_over_time_ns: tuple[int | None, ...] = ()
     unit: str = "ops"
     """It is ``records`` for a load in blocks. ``count`` and ``rate`` then count those, and the other figures blocks."""
+    mean_ns: int = 0
+    p95_ns: int = 0
 
     @classmethod
     def of(
@@ -46,6 +48,8 @@ class Glance:
         max_ns: int,
         percentiles_ns: Mapping[float, int],
         block_sizes: Mapping[str, float] | None = None,
+        *,
+        mean_ns: float = 0.0,
     ) -> Glance:
         """``ended`` has the number of operations in each series; those of other kinds than ``name`` are ignored.
         ``block_sizes`` has the records in an operation of each kind."""
@@ -55,9 +59,10 @@ class Glance:
         count = round(sum(number * sizes.get(key, 1) for key, number in ended.items() if "-" not in key))
         failed = sum(number for key, number in ended.items() if key.endswith(("-FAILED", "-UNKNOWN")))
         missing = sum(number for key, number in ended.items() if key.endswith("-NOT_FOUND"))
-        p50, p99, p999 = (percentiles_ns.get(rank, 0) for rank in (50.0, 99.0, 99.9))
+        p50, p95, p99, p999 = (percentiles_ns.get(rank, 0) for rank in (50.0, 95.0, 99.0, 99.9))
         rate = count / seconds if seconds > 0 else 0.0
-        return cls(name, count, rate, p50, p99, p999, max_ns, failed, missing, unit="records" if sizes else "ops")
+        unit = "records" if sizes else "ops"
+        return cls(name, count, rate, p50, p99, p999, max_ns, failed, missing, (), unit, round(mean_ns), p95)
 
     def time(self, ns: int) -> str:
         """Format a latency, such as ``4.8 ms``, or a dash if no operation succeeded."""
@@ -111,7 +116,9 @@ def columns_of(rows: Sequence[Glance]) -> list[Column]:
     """The table of a result for terminals, pages and notebooks, without the names of its rows."""
     columns = [
         Column(f"{rows[0].unit if rows else 'ops'}/s", [f"{row.rate:,.0f}" for row in rows]),
+        Column("mean", [row.time(row.mean_ns) for row in rows]),
         Column("p50", [row.time(row.p50_ns) for row in rows]),
+        Column("p95", [row.time(row.p95_ns) for row in rows]),
         Column("p99", [row.time(row.p99_ns) for row in rows]),
         Column("p99.9", [row.time(row.p999_ns) for row in rows], is_extra=True),
         Column("max", [row.time(row.max_ns) for row in rows], is_extra=True),

@@ -29,6 +29,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
+from ycsbpy.measure.sql_throughput import throughputs
 from ycsbpy.measure.stage_figures import StageFigures, stage_figures
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -111,7 +112,7 @@ def _glance(
     name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], block_sizes: Mapping[str, float]
 ) -> Glance:
     ended = {key: part.count for key, part in series.items()}
-    return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns, block_sizes)
+    return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns, block_sizes, mean_ns=stats.mean_ns)
 
 
 def _mean(counts: LatencyCounts) -> float:
@@ -231,6 +232,8 @@ class Summary:
     """Why the native engine did not run the clients, if the driver has one."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
     """The records that each step has written. Only a scenario's load in blocks has this."""
+    sql_scenario: str = ""
+    """The name of the scenario, if it ran on an SQL server. Reports before version 0.7.0 have none."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -258,6 +261,24 @@ class Summary:
     def throughput(self) -> float:
         """Successful operations per second. Like ``target``, it counts the records of batches."""
         return self.records / self.seconds if self.elapsed_ns else 0.0
+
+    @property
+    def tps(self) -> float | None:
+        """Transactions per second as in sysbench: each successful operation counts once, with or without ``BEGIN``.
+        ``None`` unless this is a run of an ``sql_scenario``."""
+        return throughputs(self).get("tps")
+
+    @property
+    def qps(self) -> float | None:
+        """Queries per second as in sysbench: successful statements, including ``BEGIN``, ``COMMIT`` and those of
+        retried attempts. ``None`` unless this is a run of an ``sql_scenario``."""
+        return throughputs(self).get("qps")
+
+    @property
+    def tpmc(self) -> float | None:
+        """Unofficial tpmC: new orders per minute, including those that roll back on purpose. ``None`` unless this is a
+        run of ``tpcc``."""
+        return throughputs(self).get("tpmc")
 
     @property
     def stages(self) -> tuple[StageFigures, ...]:
@@ -308,14 +329,25 @@ class Summary:
     def percentile(self, rank: float, name: str = TOTAL) -> float:
         """Return a latency in milliseconds, for example ``summary.percentile(99.9, "READ")``. With a target, it counts
         from when the operation was due. Raises ``UsageError`` if there is no such series."""
+        return percentiles(self._latencies(name), [rank])[rank] / 1e6
+
+    def _latencies(self, name: str) -> LatencyCounts:
         if name not in self.series:
             near = did_you_mean(name, self.series)
             raise UsageError(f'this run has no series "{name}"{near} (it has {", ".join(self.series) or "none"})')
-        return percentiles(self.series[name].latencies(), [rank])[rank] / 1e6
+        return self.series[name].latencies()
+
+    def mean(self, name: str = TOTAL) -> float:
+        """The mean latency in milliseconds."""
+        return _mean(self._latencies(name)) / 1e6
 
     def p50(self, name: str = TOTAL) -> float:
         """The median latency in milliseconds."""
         return self.percentile(50.0, name)
+
+    def p95(self, name: str = TOTAL) -> float:
+        """The 95th percentile of the latency in milliseconds."""
+        return self.percentile(95.0, name)
 
     def p99(self, name: str = TOTAL) -> float:
         """The 99th percentile of the latency in milliseconds."""

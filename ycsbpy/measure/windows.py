@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merged_windows", "without_short_end"]
 
-_RANKS = (50.0, 99.0, 99.9)
+_RANKS = (50.0, 95.0, 99.0, 99.9)
 _IN_MEMORY = 1 << 20
 """Shorter runs need no file."""
 _WITHOUT_DISK = 256 << 20
@@ -102,7 +102,8 @@ class Window:
         latencies = series.latencies(service=service) if series else CoarseCounts()
         percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _RANKS}
         ended = {key: part.count for key, part in self.series.items()}
-        return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes)
+        mean_ns = latencies.sum_ns / max(1, latencies.total)
+        return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes, mean_ns=mean_ns)
 
     def until(self, other: Window) -> Window:
         """Join this window and a later one."""

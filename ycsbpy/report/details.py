@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import load_text
 from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.sql_throughput import TITLES, throughputs
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
 from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.table_regions import store_lines
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["circumstances", "details", "measured_servers", "notes"]
+__all__ = ["circumstances", "details", "measured_servers", "notes", "overall_text"]
 
 _FEW_MISSES = 0.001
 
@@ -30,6 +31,8 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     lines = [("Operations", _operations_text(summary))]
     if summary.records_by_kind:
         lines.insert(0, ("Records", _records_text(summary)))
+    if overall := overall_text(summary, show):
+        lines.insert(0, ("Overall", overall))
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _FEW_MISSES * reads.ok:
         answered = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
@@ -60,6 +63,16 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         shown = replace(generator, load=None) if is_too_short(summary) else generator
         lines.append(("Shard", shown.text))
     return lines
+
+
+def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
+    """The figures that users of sysbench publish: ``512 TPS, 10,240 QPS, mean 7.8 ms, p95 12 ms``. Empty if no
+    operation succeeded."""
+    glance = summary.glance(service=show is Latency.OP)
+    if not glance.count:
+        return ""
+    parts = [f"{per_second(value)} {TITLES[name]}" for name, value in throughputs(summary).items()]
+    return ", ".join([*parts, f"mean {duration(glance.mean_ns)}", f"p95 {duration(glance.p95_ns)}"])
 
 
 def notes(document: Document) -> list[tuple[str, str]]:

@@ -111,12 +111,12 @@ def _figures(glance: Glance) -> Text:
 def _operations(rows: Sequence[Glance], width: int) -> Table:
     """The table with one line per kind of operation. If the terminal is wide enough, it includes the p99 over time."""
     columns = {one.title: one.cells for one in columns_of(rows) if width >= _WIDE or not one.is_extra}
-    table = Table(box=None, pad_edge=False, padding=(0, 3, 0, 0), header_style="dim")
+    table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
     table.add_column("", no_wrap=True)
     for title in columns:
         table.add_column(title, justify="right", no_wrap=True)
-    used = 5 + max((len(row.name) for row in rows), default=0)
-    used += sum(3 + max(map(len, (title, *cells))) for title, cells in columns.items())
+    used = 4 + max((len(row.name) for row in rows), default=0)
+    used += sum(2 + max(map(len, (title, *cells))) for title, cells in columns.items())
     room = min(_MOST_POINTS, width - used)
     drawn = room >= 13 and max((len(row.p99_over_time_ns) for row in rows), default=0) >= _FEWEST_POINTS
     if drawn:

@@ -29,7 +29,7 @@ _LONGEST_NS = 10 * 366 * 86_400 * NS_PER_SECOND
 
 
 def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]:
-    """Convert a summary. ``throughput``, ``stages`` and ``is_limit`` are derived, for readers without ycsbpy."""
+    """Convert a summary. The throughputs, ``stages`` and ``is_limit`` are derived, for readers without ycsbpy."""
     load = summary.client_load
     return plain_fields(
         summary,
@@ -39,6 +39,9 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
         client_load=None if load is None else plain_fields(load, is_limit=load.is_limit),
         windows=plain(summary.windows) if windows else [],
         throughput=summary.throughput,
+        tps=summary.tps,
+        qps=summary.qps,
+        tpmc=summary.tpmc,
         stages=plain(summary.stages),
     )
 

@@ -337,6 +337,7 @@ class _PhaseRun:
             times={kind: dict(sums) for kind, sums in self._times.items()},
             calls=state.call_counts(),
             records_by_kind=self._records_by_kind(),
+            sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             engine=self._where,
             why_python=self._connected.why_python if self._connected.path else "",
         )

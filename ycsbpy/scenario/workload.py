@@ -76,6 +76,8 @@ class ScenarioWorkload(StepSource, Workload):
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
+        if "sql" in capabilities_of(driver).scenario_calls:
+            self._ycsbpy_sql_scenario = self.scenario.name
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))

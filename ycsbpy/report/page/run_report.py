@@ -12,7 +12,7 @@ from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.windows import added
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import answer
-from ycsbpy.report.details import circumstances, details
+from ycsbpy.report.details import circumstances, details, overall_text
 from ycsbpy.report.document import other_warnings, write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
@@ -82,6 +82,8 @@ def write_page(document: Document, path: str) -> None:
 def headline(summary: Summary) -> str:
     """The main figures of a phase, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
     glance = summary.glance()
+    if summary.tps:
+        return overall_text(summary)
     return (
         f"{glance.rate:,.0f} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"
         if glance.count
