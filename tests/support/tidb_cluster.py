@@ -1,4 +1,4 @@
-"""A real TiDB in its usual form, for ``.ci/real``."""
+"""A real TiDB: in its usual form for ``.ci/real``, or as one process without PD and TiKV."""
 
 import os
 
@@ -44,11 +44,14 @@ class TiDB(MariaDB):
     def _command(self, port, status_port):
         files = self.folder / f"tidb-{port}"
         return [
-            *(os.environ[TIDB_SERVER], "--config", self.folder / "tidb.toml", "--store", "tikv"),
-            *("--path", self.pd_address, "--host", "127.0.0.1", "--advertise-address", "127.0.0.1", "-P", port),
+            *(os.environ[TIDB_SERVER], "--config", self.folder / "tidb.toml", *self._store_flags()),
+            *("--host", "127.0.0.1", "--advertise-address", "127.0.0.1", "-P", port),
             *("--status-host", "127.0.0.1", "--status", status_port, "--socket", f"{files}.sock"),
             *("--temp-dir", files, "--log-slow-query", f"{files}.slow.log"),
         ]
+
+    def _store_flags(self):
+        return "--store", "tikv", "--path", self.pd_address
 
     def is_ready(self):
         if not all(port_is_open(f"127.0.0.1:{port}") for port in self._status_ports):
@@ -58,6 +61,26 @@ class TiDB(MariaDB):
 
     def set_up(self):
         self.sql("CREATE USER app; GRANT ALL ON test.* TO app")
+
+
+class SingleTiDB(TiDB):
+    """One node on TiDB's built-in store, unistore. Its statement summary counts no keys that the store has read."""
+
+    name = "tidb-unistore"
+    settings = "enable-telemetry = false\n"
+
+    @classmethod
+    def missing(cls):
+        if not os.access(os.environ.get(TIDB_SERVER, ""), os.X_OK):
+            return f"it needs a real TiDB: {TIDB_SERVER} names no program"
+        return MariaDB.missing()
+
+    def prepare(self):
+        self.node_ports, self._status_ports = (self.port,), (self.reserve_port(),)
+        (self.folder / "tidb.toml").write_text(self.settings)
+
+    def _store_flags(self):
+        return "--store", "unistore", "--path", self.folder / "data"
 
 
 def with_tidb(kinds):
