@@ -8,6 +8,7 @@ messages can name the place, and holds the warnings for the command line. Checks
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import enum
 import os
@@ -503,11 +504,21 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
             remember(item.name, final.text, secret=entry.secret)
             unset = [one for one, is_set in used.items() if not is_set]
             notes += _notes_on_unset(item, unset, has_secret=_has_secret(item, entry))
-            settings[item.name if entry.name.endswith(".*") else entry.name] = _setting(entry, final, notes)
+            if entry.name.endswith(".*"):
+                entry = _member_of(entry, item)
+                table[entry.name] = entry
+            settings[entry.name] = _setting(entry, final, notes)
     if len(notes) > _MOST_WARNINGS:
         notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     return Config(table, settings, tuple(notes), unknown, _unused=unused)
+
+
+def _member_of(family: Property, item: _Written) -> Property:
+    """A property for one name of a family such as ``mysql.session.*``, so that reports and sweeps show its value."""
+    member, prefix = copy.copy(family), family.name.removesuffix("*")
+    object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid
+    return member
 
 
 def _has_secret(item: _Written, entry: Property | None) -> bool:

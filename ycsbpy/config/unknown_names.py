@@ -31,6 +31,7 @@ _OTHER_WORDS = {
 }
 _LEAST_SIMILARITY = 0.7
 """Less similar names share only a few letters, as ``smile`` and ``silence`` do."""
+_TYPO_SIMILARITY = 0.85
 _SEPARATOR = re.compile(r"[._-]")
 
 _OTHER_ENDINGS = {
@@ -104,6 +105,9 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
             return f'; did you mean "{meant}"?'
     if ending in ("url", "uri", "dsn") and (is_jdbc or prefix in own_prefixes):
         return '; write the URL, without "jdbc:", in place of the database\'s name'
+    may_be_variable = f"{prefix}.session.*" in table and (ending or name.startswith(("tidb_", "innodb_")))
+    if may_be_variable and not get_close_matches(name, table, cutoff=_TYPO_SIMILARITY):
+        return f"; a session variable is set with -p {prefix}.session.NAME=VALUE"
     return ""
 
 

@@ -71,4 +71,5 @@ class Clusters:
 
 
 def _place(case: Case) -> tuple[object, ...]:
-    return (*case.server, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))
+    of_tikv = map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf"))
+    return (*case.server, *case.session_variables, *of_tikv)

@@ -232,7 +232,7 @@ def _using_line(config: Config) -> str:
 
 
 def _place(case: Case) -> list[object]:
-    return [*map(case.config.value, _PLACE), *case.server]
+    return [*map(case.config.value, _PLACE), *case.server, *case.session_variables]
 
 
 def _records(config: Config) -> tuple[object, ...]:

@@ -13,7 +13,7 @@ from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
 from ycsbpy.report.comparison_rows import CAPACITY, Check, ComparisonRow, FailOn, change_text
-from ycsbpy.report.measured import NamedDocument, differing
+from ycsbpy.report.measured import NamedDocument, differing, with_unset_variables
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.write_cost import different_settings, has_writes, setup_of, unequal_writes
 from ycsbpy.statistics.comparison import NARROW, Speed, compare, level_of
@@ -278,7 +278,7 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the runs differ in the server: {', '.join(servers)}"
         settings = [each.settings for each in runs]
     for name in differing(settings):
-        values = dict.fromkeys(each[name] or "unset" for each in settings if name in each)
+        values = dict.fromkeys(each[name] or "unset" for each in with_unset_variables(settings) if name in each)
         yield f"the runs differ in {name}: {', '.join(values)}"
     hosts = {(each.document.environment.get("hostname"), each.document.environment.get("cpus")) for each in runs}
     if len(hosts) > 1:

@@ -85,6 +85,7 @@ def circumstances(document: Document) -> list[tuple[str, str]]:
     pairs = [
         ("Checks", document.unchecked),
         *measured_servers(document),
+        ("Session", document.driver.get("session", "")),
         ("Calls", document.driver.get("remark", "")),
         ("Seed", f"--seed {document.seed} repeats these operations"),
     ]

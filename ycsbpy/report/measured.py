@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.statistics.comparison import Figure
 
-__all__ = ["NamedDocument", "differing"]
+__all__ = ["NamedDocument", "differing", "with_unset_variables"]
 
 _FULL_S = 0.9
 """A window that is shorter is the last one of a run, and incomplete."""
@@ -160,7 +160,15 @@ class NamedDocument:
         return estimates(RunWindows(windows, rates, percentile_ns), ranks, level)
 
 
+def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:
+    """A report lists only the session variables that were set. Add those of the other reports as ``DEFAULT``."""
+    unset = {name: "DEFAULT" for each in settings for name in each if name.startswith("mysql.session.")}
+    unset.pop("mysql.session.*", None)
+    return [{**unset, **each} for each in settings]
+
+
 def differing(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """The names that have several values. A property that an older version did not have is no difference."""
+    settings = with_unset_variables(settings)
     names = sorted({name for each in settings for name in each})
     return [name for name in names if len({each[name] for each in settings if name in each}) > 1]

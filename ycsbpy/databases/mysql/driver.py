@@ -13,6 +13,7 @@ from asyncmy.constants import CLIENT, ER
 from asyncmy.errors import MySQLError
 
 from ycsbpy.config.config import BY_SCHEME, IN_URL
+from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
@@ -24,6 +25,7 @@ from ycsbpy.databases.mysql.counters import read_mysql
 from ycsbpy.databases.mysql.design import design_of
 from ycsbpy.databases.mysql.login import log_in, with_remedy
 from ycsbpy.databases.mysql.session import STATE, USUAL_SETUP, corrections, set_up
+from ycsbpy.databases.mysql.variables import session_variables, try_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_TABLE,
@@ -114,6 +116,7 @@ class _Mysql(Dialect):
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
+        self._variables = session_variables(config)
         self._key = KeyChoice(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
         self.renewals = Renewals(_WRONG_SERVER.values())
         self._version = ""
@@ -157,6 +160,8 @@ class _Mysql(Dialect):
         connection = MysqlConnection(library, host, port)
         try:
             await self._set_up(connection, self.session_setup)
+            if self.set_variables:
+                await connection.command(self.set_variables)
             if who_am_i:
                 await _name_session(connection, who_am_i)
         except BaseException:
@@ -210,6 +215,13 @@ class _Mysql(Dialect):
             needed = corrections(*state)
             await self._set_up(connection, needed)
             self.session_setup = (*USUAL_SETUP, *needed)
+
+    async def apply_variables(self, connection: SqlConnection) -> str:
+        """Set the user's variables in this session and all later ones. Returns their values for reports."""
+        shown = [await try_variable(connection, variable) for variable in self._variables]
+        if self._variables:
+            self.set_variables = "SET " + ", ".join(variable.assignment for variable in self._variables)
+        return ", ".join(shown)
 
     def message(self, error: Exception) -> str:
         cause = error.__cause__
@@ -463,9 +475,16 @@ class MysqlDriver(SqlDriver):
     )
     name: ClassVar[str] = "mysql"
     own_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
+    _session_variables = ""
     properties: ClassVar[Sequence[Property]] = (
         *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
         Property("mysql.socket", Kind.PATH, None, "The server's Unix socket. It replaces mysql.host and mysql.port."),
+        Property(
+            "mysql.session.*",
+            Kind.TEXT,
+            None,
+            "A session variable for all connections, such as mysql.session.tidb_txn_mode=optimistic.",
+        ),
         Property(
             "mysql.force_index", Kind.BOOL, "true", "Tell reads and scans to use the primary key.", tools=(Tool.GO,)
         ),
@@ -512,8 +531,12 @@ class MysqlDriver(SqlDriver):
         await ask("the session's state", dialect.correct_sessions)
         server = await super()._identify()
         await ask("the session's number", dialect.name_session)
+        self._session_variables = await self._calls.ask(self._spare, dialect.apply_variables)
         await ask("the server's limits", dialect.read_limits)
         return server
+
+    def describe(self) -> Mapping[str, str]:
+        return {**super().describe(), **without_empty(session=self._session_variables)}
 
     async def reading(self) -> Reading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:

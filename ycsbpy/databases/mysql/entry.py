@@ -12,9 +12,13 @@ if TYPE_CHECKING:
 
 __all__ = ["MYSQL"]
 
+_VARIABLES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "transaction_", "tx_")
+"""No client has options with such names, so these session variables need no ``session.`` in a URL."""
+
 
 def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
-    return read_url(url, [url.address])
+    values = read_url(url, [url.address])
+    return {f"session.{name}" if name.startswith(_VARIABLES) else name: value for name, value in values.items()}
 
 
 MYSQL = ServerEntry(

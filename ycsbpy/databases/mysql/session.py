@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
-__all__ = ["IN_TRANSACTION", "STATE", "USUAL_SETUP", "corrections", "set_up"]
+__all__ = ["IN_TRANSACTION", "MODES_THAT_CHANGE_VALUES", "STATE", "USUAL_SETUP", "corrections", "set_up"]
 
 IN_TRANSACTION = 1
 """The flag in the status of a reply."""
@@ -24,7 +24,7 @@ STATE = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
 """Its row has the arguments of ``corrections``. A LIMIT overrides ``sql_select_limit``."""
 
 _NO_LIMIT = 2**64 - 1
-_MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
+MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
 
 
 def corrections(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
@@ -35,7 +35,7 @@ def corrections(select_limit: object, completion_type: object, sql_mode: object)
         statements.append(f"SET SESSION sql_select_limit = {_NO_LIMIT}")
     if str(completion_type) not in ("NO_CHAIN", "0"):  # COMMIT would begin a transaction, or end the connection
         statements.append("SET SESSION completion_type = 0")
-    modes = [mode for mode in _MODES_THAT_CHANGE_VALUES if mode in str(sql_mode)]
+    modes = [mode for mode in MODES_THAT_CHANGE_VALUES if mode in str(sql_mode)]
     return statements + [f"SET SESSION sql_mode = REPLACE(@@sql_mode, '{mode}', '')" for mode in modes]
 
 

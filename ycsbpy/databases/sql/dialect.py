@@ -137,6 +137,8 @@ class Dialect(Connector[SqlConnection]):
     """The query that has a row if its parameter is the name of a schema."""
     session_setup: Sequence[str] = ()
     """The statements that follow each login."""
+    set_variables = ""
+    """The statement that then sets the user's session variables. If the server refuses it, the login fails."""
     lost_with_rows = ""
     """What a table loses even if it is only emptied."""
     index_hint = ""

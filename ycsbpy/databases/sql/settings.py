@@ -28,6 +28,7 @@ __all__ = [
     "login_properties",
     "one_address",
     "schema_and_table",
+    "split_options",
     "sslmode_check",
     "value_length",
 ]
@@ -115,11 +116,19 @@ class Login:
 
 
 def database_name(config: Config, prefix: str) -> str:
-    database = config.text(f"{prefix}.db")
-    if "?" in database and "=" in database:  # go-ycsb pastes the name into an address
+    database, options = split_options(config.text(f"{prefix}.db"))
+    if options and prefix != "mysql":
         reason = f"options after the name are those of Go's library; for TLS, set {prefix}.sslmode"
         raise config.error(f"{prefix}.db", reason)
+    if not database:
+        raise config.error(f"{prefix}.db", "needs the name of a database before the ?")
     return database
+
+
+def split_options(database: str) -> tuple[str, str]:
+    """Split ``test?name=value`` at the ``?``. go-ycsb pastes the name into an address, so users append options."""
+    name, _, options = database.partition("?")
+    return (name, options) if "=" in options else (database, "")
 
 
 def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:

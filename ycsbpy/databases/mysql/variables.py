@@ -1,0 +1,110 @@
+"""The session variables that the user sets on MySQL, MariaDB and TiDB.
+
+They come from ``mysql.session.NAME=VALUE``, or from ``mysql.db=test?NAME=VALUE&…``. The second form is go-ycsb's: it
+pastes ``mysql.db`` into the address for go-sql-driver, which sets each name that is not one of its own options.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+from urllib.parse import parse_qsl
+
+from asyncmy.constants import ER
+from asyncmy.errors import MySQLError
+
+from ycsbpy.config.masking import masked, safe_text
+from ycsbpy.config.values import printable
+from ycsbpy.databases.mysql.connection import query_texts
+from ycsbpy.databases.mysql.session import MODES_THAT_CHANGE_VALUES
+from ycsbpy.databases.sql.settings import split_options
+from ycsbpy.errors import PropertyError
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.databases.sql.dialect import SqlConnection
+
+__all__ = ["Variable", "session_variables", "try_variable"]
+
+_PREFIX = "mysql.session."
+_UNQUOTED = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
+_TEXT = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
+_GO_OPTION = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|compress|loc|strict|timeout|tls")
+"""The other options of go-sql-driver are in camel case, such as ``parseTime``."""
+_RESTRICTED = (
+    ("autocommit", "1|on|true", "writes would count without being committed"),
+    ("completion_type", "0|no_chain", "COMMIT would begin a transaction or close the connection"),
+    ("sql_select_limit", str(2**64 - 1), "reads would miss rows"),
+    ("character_set_(client|connection|results)", "utf8mb4", "ycsbpy sends and expects utf8mb4"),
+    ("sql_mode", f"(?!.*({'|'.join(MODES_THAT_CHANGE_VALUES)})).*", "reads would not return what was written"),
+    ("tidb_snapshot", "", "checks would read old data"),
+    ("tidb_batch_commit", "0|off|false", "a transaction could be committed in part"),
+)
+"""Variables that can falsify results: a pattern for the name, a pattern for the allowed values, and the reason."""
+
+
+class Variable(NamedTuple):
+    """A session variable. ``literal`` is its value in SQL, and ``where`` is the place where the user has set it."""
+
+    name: str
+    literal: str
+    where: str
+
+    @property
+    def assignment(self) -> str:
+        if self.name == "sql_mode":  # sessions stay strict, as in ``USUAL_SETUP``
+            modes = self.literal.replace("DEFAULT", "@@sql_mode")
+            return f"@@SESSION.sql_mode = CONCAT({modes}, ',STRICT_ALL_TABLES')"
+        return f"@@SESSION.{self.name} = {self.literal}"
+
+    def error(self, reason: str) -> PropertyError:
+        return PropertyError(_PREFIX + printable(self.name), safe_text(reason), self.where)
+
+
+def session_variables(config: Config) -> list[Variable]:
+    """The variables of a job. A property overrides the same name in ``mysql.db``. Raises ``PropertyError``."""
+    written = {}
+    for name, value in parse_qsl(split_options(config.text("mysql.db"))[1], keep_blank_values=True):
+        if not _GO_OPTION.fullmatch(name):
+            written[name.lower()] = value, "mysql.db"
+        elif (name, value.split(",")[0]) != ("charset", "utf8mb4"):
+            advice = "for TLS, set mysql.sslmode, and for timeouts mysql.timeout"
+            raise config.error("mysql.db", f"{name} is an option of Go's library, not a session variable; {advice}")
+    for name in config.settings:
+        if name.startswith(_PREFIX) and config.was_set(name):
+            written[name.removeprefix(_PREFIX).lower()] = config.text(name), config.origin(name)
+    return [_checked(Variable(name, value.strip(), where)) for name, (value, where) in written.items()]
+
+
+def _checked(written: Variable) -> Variable:
+    """Turn the value into a literal, so that it cannot add anything to the SET statement."""
+    if not re.fullmatch(r"[a-z]\w*", written.name, re.ASCII):
+        raise written.error("is not the name of a session variable")
+    value = _TEXT.fullmatch(written.literal)
+    if value is None or not written.literal.isprintable():
+        raise written.error("the value must be a number, or printable text without backslashes and inner quotes")
+    for names, allowed, reason in _RESTRICTED:
+        if re.fullmatch(names, written.name) and not re.fullmatch(allowed, value["text"], re.IGNORECASE):
+            raise written.error(f"cannot be {printable(written.literal) or 'empty'}, because {reason}")
+    if _UNQUOTED.fullmatch(written.literal):
+        return written._replace(literal=written.literal.upper())
+    return written._replace(literal=f"'{value['text']}'")
+
+
+async def try_variable(connection: SqlConnection, variable: Variable) -> str:
+    """Set a variable, and return ``name=value`` for reports, with the server's own value and its warnings. Raises
+    ``PropertyError`` if the server refuses the variable, or takes another value instead."""
+    try:
+        await connection.command(f"SET {variable.assignment}")
+        warnings = {code: message for _, code, message in await query_texts(connection, "SHOW WARNINGS")}
+        ((value,),) = await query_texts(connection, f"SELECT @@{variable.name}")
+    except MySQLError as error:
+        if not getattr(error, "sqlstate", None):  # the connection has failed
+            raise
+        raise variable.error(f"the server refuses it: {printable(str(error.args[-1]), 200)}") from error
+    if variable.name == "optimizer_switch":  # the server lists dozens of switches that the user has not set
+        value = variable.literal
+    shown = printable(masked(variable.name, str(value)), 200)
+    if ER.TRUNCATED_WRONG_VALUE in warnings:
+        raise variable.error(f"the server would use {shown} instead of {variable.literal}")
+    return f"{variable.name}={shown}" + "".join(f" ({printable(text, 200)})" for text in warnings.values())
