@@ -1,115 +1,369 @@
-"""The tables and the tests of sysbench, by default oltp_read_write. For PostgreSQL and MySQL.
+"""The tables and the tests of sysbench, by default oltp_read_write. For PostgreSQL, MySQL and TiDB.
 
-recordcount is sysbench's --table-size, and tables its --tables. Rows are chosen as with its --rand-type=uniform.
+recordcount is sysbench's --table-size. Its other options are parameters with the same names.
 """
-# ruff: noqa: S608  only the names of our tables are pasted into statements
+# ruff: noqa: S608  only checked table names and numbers are pasted into statements
 
+import math
+import random
+import re
 from collections.abc import Callable
-from functools import cache
+from dataclasses import dataclass
+from functools import cache, cached_property
 
 from ycsbpy import Db, Draw, Scenario
+from ycsbpy.errors import UsageError
+
+TESTS = (
+    *("read_write", "point_select", "read_only", "write_only", "update_index", "update_non_index"),
+    *("insert", "delete", "select_random_points", "select_random_ranges"),
+)
+RAND_TYPES = ("uniform", "gaussian", "special", "pareto", "zipfian")
 
 
-@cache
-def table_names(tables: int) -> list[str]:
-    return ["oltp_rows", *(f"oltp_rows{number}" for number in range(2, tables + 1))]
+def table_names(tables: int, table_prefix: str) -> list[str]:
+    if not table_prefix:
+        return ["oltp_rows", *(f"oltp_rows{number}" for number in range(2, tables + 1))]
+    if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]{0,59}", table_prefix):
+        raise UsageError("table_prefix: write the name of the tables without their number, such as sbtest")
+    return [f"{table_prefix}{number}" for number in range(1, tables + 1)]
 
 
 oltp = Scenario("oltp", recordcount=10_000, tables=table_names)
-oltp.parameter("tables", 1, "The number of tables, each with recordcount rows.", minimum=1, maximum=200)
+oltp.parameter("tables", 1, "The number of tables, each with recordcount rows.", minimum=1, maximum=200, subset=True)
 oltp.parameter("point_selects", 10, "The reads of single rows in a transaction.", minimum=0)
-oltp.parameter("range_size", 100, "The rows in each of the four ranges that a transaction reads.", minimum=1)
-TESTS = ("read_write", "point_select", "read_only", "write_only", "update_index", "update_non_index")
+oltp.parameter("range_size", 100, "The rows that a range query reads.", minimum=1)
 oltp.parameter("test", "read_write", "The name of sysbench's test, without oltp_.", choices=TESTS)
+oltp.parameter("table_prefix", "", "With sbtest, use the tables that sysbench has prepared.")
+oltp.derive("names", table_names)
+
+
+# ---- random values
+
+oltp.parameter("rand_type", "uniform", "The distribution of keys in a run.", choices=RAND_TYPES)
+oltp.parameter("rand_spec_iter", 12, "gaussian, special: the numbers in a mean.", minimum=1, maximum=1000)
+oltp.parameter("rand_spec_pct", 1, "special: the percentage of keys that are hot.", minimum=0, maximum=100)
+oltp.parameter("rand_spec_res", 75, "special: the percentage of draws for hot keys.", minimum=0, maximum=100)
+oltp.parameter("rand_pareto_h", 0.2, "pareto: the first h of keys get 1 - h of draws.", minimum=0.001, maximum=0.999)
+oltp.parameter("rand_zipfian_exp", 0.8, "zipfian: the exponent.", minimum=0, maximum=100)
+
+
+@dataclass
+class Keys:
+    """Draws the values of id and k with one of sysbench's distributions."""
+
+    recordcount: int
+    rand_type: str
+    rand_spec_iter: int = 12
+    rand_spec_pct: int = 1
+    rand_spec_res: int = 75
+    rand_pareto_h: float = 0.2
+    rand_zipfian_exp: float = 0.8
+
+    def one(self, draw: Draw) -> int:
+        return 1 + self.below(draw, self.recordcount)
+
+    def of_client(self, draw: Draw, client: int, clients: int) -> int:
+        """A key from the client's own share of the table."""
+        first, last = self.recordcount * client // clients, self.recordcount * (client + 1) // clients
+        return first + self.below(draw, last - first + 1)
+
+    @cached_property
+    def below(self) -> Callable[[Draw, int], int]:
+        """The function that draws a number from 0 to below a count."""
+        skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
+        return skewed.get(self.rand_type, Draw.uniform)
+
+    def gaussian(self, draw: Draw, count: int) -> int:
+        return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
+
+    def special(self, draw: Draw, count: int) -> int:
+        """Most draws hit a narrow band in the middle. As in sysbench, they leave out the band's lower part."""
+        place, last = draw.random(), count - 1
+        if place < 1 - self.rand_spec_res / 100:
+            return self.gaussian(draw, last)
+        band = last * self.rand_spec_pct / 100
+        return int((last - band) / 2 + place * (band + 1))
+
+    def pareto(self, draw: Draw, count: int) -> int:
+        return int(count * draw.random() ** math.log(self.rand_pareto_h, 1 - self.rand_pareto_h))
+
+    def zipfian(self, draw: Draw, count: int) -> int:
+        return draw.zipfian(count, self.rand_zipfian_exp)
+
+
+oltp.derive("keys", Keys)
 
 TO_DIGITS = (b"0123456789" * 26)[:256]
-RANGE_QUERIES = (
-    "SELECT c FROM {} WHERE id BETWEEN $1 AND $2",
-    "SELECT SUM(k) FROM {} WHERE id BETWEEN $1 AND $2",
-    "SELECT c FROM {} WHERE id BETWEEN $1 AND $2 ORDER BY c",
-    "SELECT DISTINCT c FROM {} WHERE id BETWEEN $1 AND $2 ORDER BY c",
-)
 
 
 def digits(draw: Draw, count: int) -> str:
     return draw.bytes(count).translate(TO_DIGITS).decode()
 
 
-async def insert(db: Db, draw: Draw, table: str, row: int, rows: int) -> None:
-    k, c, pad = draw.between(1, rows), digits(draw, 119), digits(draw, 59)
-    await db.sql(f"INSERT INTO {table} (id, k, c, pad) VALUES ($1, $2, $3, $4)", row, k, c, pad)
+def new_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
+    """The columns k, c and pad of a new row."""
+    return keys.one(draw), digits(draw, 119), digits(draw, 59)
+
+
+@cache
+def insert_statement(table: str) -> str:
+    return f"INSERT INTO {table} (id, k, c, pad) VALUES ($1, $2, $3, $4)"
+
+
+# ---- the load
+
+oltp.parameter("auto_inc", default=True, meaning="Whether the server chooses the ids in the test insert.")
+oltp.parameter("index_first", default=False, meaning="Whether a load creates the index on k before the rows.")
+oltp.parameter("parallel_tables", default=True, meaning="Whether a load fills all tables at the same time.")
+oltp.parameter("load_rand_type", "uniform", "The distribution of k in a load.", choices=RAND_TYPES)
+oltp.derive("load_keys", lambda recordcount, load_rand_type: Keys(recordcount, rand_type=load_rand_type))
+oltp.derive("rows_in_turn", lambda recordcount, parallel_tables: 1000 if parallel_tables else recordcount)
+
+COLUMNS = "k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NULL"
 
 
 @oltp.schema
-async def create_tables(db: Db, tables: int) -> None:
-    for table in table_names(tables):
-        await db.sql(
-            f"CREATE TABLE {table} (id int PRIMARY KEY, k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NULL)"
-        )
-        await db.sql(f"CREATE INDEX {table}_k ON {table} (k)")
+async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc: bool, index_first: bool) -> None:
+    """The server's own ids begin after those of the load. Only MySQL and TiDB execute what is in /*! … */."""
+    next_id = recordcount + 1
+    definition = f"(id int PRIMARY KEY, {COLUMNS})"
+    if auto_inc:
+        definition = f"(id int /*! AUTO_INCREMENT */ PRIMARY KEY, {COLUMNS}) /*! AUTO_INCREMENT = {next_id} */"
+    for table in names:
+        await db.sql(f"CREATE TABLE {table} {definition}")
+        if index_first:
+            await create_index(db, table)
+    if auto_inc and await dialect(db) == "postgres":
+        for table in names:
+            await db.sql(f"ALTER TABLE {table} ALTER id ADD GENERATED BY DEFAULT AS IDENTITY (START WITH {next_id})")
 
 
 @oltp.load(count=lambda recordcount, tables: recordcount * tables)
-async def add_row(db: Db, draw: Draw, recordcount: int) -> None:
-    earlier_tables, earlier_rows = divmod(draw.number, recordcount)
-    await insert(db, draw, table_names(earlier_tables + 1)[-1], earlier_rows + 1, recordcount)
+async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, rows_in_turn: int, load_keys: Keys) -> None:
+    """The tables take turns, so that concurrent clients write to different tables."""
+    earlier_rounds, place_in_round = divmod(draw.number, rows_in_turn * len(names))
+    earlier_rows = earlier_rounds * rows_in_turn
+    table, place_in_turn = divmod(place_in_round, min(rows_in_turn, recordcount - earlier_rows))
+    await db.sql(insert_statement(names[table]), earlier_rows + place_in_turn + 1, *new_values(draw, load_keys))
+
+
+@oltp.after_load
+async def add_indexes(db: Db, names: list[str], *, index_first: bool) -> None:
+    if not index_first:
+        for table in names:
+            await create_index(db, table)
+
+
+async def create_index(db: Db, table: str) -> None:
+    await db.sql(f"CREATE INDEX {table}_k ON {table} (k)")
+
+
+# ---- before a run
+
+
+@oltp.before_run
+async def dialect(db: Db) -> str:
+    [(version,)] = await db.sql("SELECT version()")
+    return "mysql" if version[0].isdigit() else "postgres"
+
+
+@oltp.before_run
+async def find_prepared_rows(db: Db, names: list[str], table_prefix: str, recordcount: int, test: str) -> None:
+    """Refuse a recordcount that sysbench's tables clearly lack. An earlier test may have deleted their last rows."""
+    if table_prefix:
+        for table in names:
+            [(last_id,)] = await db.sql(f"SELECT COALESCE(MAX(id), 0) FROM {table}")
+            if last_id < 0.9 * recordcount and test not in ("insert", "delete"):
+                raise UsageError(f"recordcount is {recordcount}, but the ids of {table} end at {last_id}")
+
+
+# ---- the tests
+
+oltp.parameter("skip_trx", default=False, meaning="Whether to leave out BEGIN and COMMIT.")
+oltp.parameter("range_selects", default=True, meaning="Whether a transaction has range queries.")
+oltp.parameter("simple_ranges", 1, "The plain range queries in a transaction.", minimum=0)
+oltp.parameter("sum_ranges", 1, "The range queries with SUM.", minimum=0)
+oltp.parameter("order_ranges", 1, "The range queries with ORDER BY.", minimum=0)
+oltp.parameter("distinct_ranges", 1, "The range queries with DISTINCT.", minimum=0)
+oltp.parameter("index_updates", 1, "The updates of the indexed column k.", minimum=0)
+oltp.parameter("non_index_updates", 1, "The updates of the column c.", minimum=0)
+oltp.parameter("delete_inserts", 1, "The rows that a transaction deletes and inserts again.", minimum=0)
+oltp.parameter("random_points", 10, "select_random_points: the keys of a query.", minimum=1, maximum=10_000)
+oltp.parameter("number_of_ranges", 10, "select_random_ranges: the ranges of a query.", minimum=1, maximum=1000)
+oltp.parameter("delta", 5, "select_random_ranges: the width of a range.", minimum=0)
+
+MISSING = "missing rows"
+
+
+@dataclass
+class Reads:
+    """The queries of a transaction. Each kind of query draws a table of its own."""
+
+    names: list[str]
+    keys: Keys
+    point_selects: int
+    range_selects: bool
+    range_size: int
+    simple_ranges: int
+    sum_ranges: int
+    order_ranges: int
+    distinct_ranges: int
+
+    async def send(self, db: Db, draw: Draw) -> None:
+        query = f"SELECT c FROM {draw.choice(self.names)} WHERE id = $1"
+        for _ in range(self.point_selects):
+            if not await db.sql(query, self.keys.one(draw)):
+                db.count(MISSING)
+        if self.range_selects:
+            await self.send_ranges(db, draw, self.simple_ranges, "c")
+            await self.send_ranges(db, draw, self.sum_ranges, "SUM(k)")
+            await self.send_ranges(db, draw, self.order_ranges, "c", " ORDER BY c")
+            await self.send_ranges(db, draw, self.distinct_ranges, "DISTINCT c", " ORDER BY c")
+
+    async def send_ranges(self, db: Db, draw: Draw, count: int, columns: str, order: str = "") -> None:
+        starts = [self.keys.one(draw) for _ in range(count)]
+        query = f"SELECT {columns} FROM {draw.choice(self.names)} WHERE id BETWEEN $1 AND $2{order}"
+        for start in starts:
+            await db.sql(query, start, start + self.range_size - 1)
+
+
+@dataclass
+class Writes:
+    """The writes of a transaction."""
+
+    names: list[str]
+    keys: Keys
+    index_updates: int
+    non_index_updates: int
+    delete_inserts: int
+    skip_trx: bool
+
+    async def send(self, db: Db, draw: Draw, dialect: str) -> None:
+        await update_index(db, draw, self.names, self.keys, self.index_updates)
+        await update_non_index(db, draw, self.names, self.keys, self.non_index_updates)
+        table = draw.choice(self.names)
+        for _ in range(self.delete_inserts):
+            row, statement = self.keys.one(draw), insert_statement(table)
+            deleted = await db.sql(f"DELETE FROM {table} WHERE id = $1", row)
+            if not deleted.changed and self.skip_trx:  # another client may be about to insert the row again
+                db.count(MISSING)
+                continue
+            if not deleted.changed and dialect == "postgres":  # another transaction may have just replaced the row
+                statement += " ON CONFLICT DO NOTHING"
+            await db.sql(statement, row, *new_values(draw, self.keys))
+
+
+oltp.derive("reads", Reads)
+oltp.derive("writes", Writes)
 
 
 def if_chosen(name: str) -> Callable[[str], bool]:
     return lambda test: test == name
 
 
-@oltp.operation(weight=if_chosen("read_write"), transaction=True)
-async def read_write(db: Db, draw: Draw, recordcount: int, tables: int, point_selects: int, range_size: int) -> None:
-    await read_only(db, draw, recordcount, tables, point_selects, range_size)
-    await write_only(db, draw, recordcount, tables)
+@oltp.operation(weight=if_chosen("read_write"), transaction=lambda skip_trx: not skip_trx)
+async def read_write(db: Db, draw: Draw, reads: Reads, writes: Writes, dialect: str) -> None:
+    await reads.send(db, draw)
+    await writes.send(db, draw, dialect)
 
 
 @oltp.operation(weight=if_chosen("point_select"))
-async def point_select(db: Db, draw: Draw, recordcount: int, tables: int) -> None:
-    await db.sql(f"SELECT c FROM {draw.choice(table_names(tables))} WHERE id = $1", draw.between(1, recordcount))
+async def point_select(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
+    if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.one(draw)):
+        db.count(MISSING)
 
 
-@oltp.operation(weight=if_chosen("read_only"), transaction=True)
-async def read_only(db: Db, draw: Draw, recordcount: int, tables: int, point_selects: int, range_size: int) -> None:
-    names = table_names(tables)
-    point_query = f"SELECT c FROM {draw.choice(names)} WHERE id = $1"
-    for _ in range(point_selects):
-        await db.sql(point_query, draw.between(1, recordcount))
-    for query in RANGE_QUERIES:
-        first = draw.between(1, recordcount)
-        await db.sql(query.format(draw.choice(names)), first, first + range_size - 1)
+@oltp.operation(weight=if_chosen("read_only"), transaction=lambda skip_trx: not skip_trx)
+async def read_only(db: Db, draw: Draw, reads: Reads) -> None:
+    await reads.send(db, draw)
 
 
-@oltp.operation(weight=if_chosen("write_only"), transaction=True)
-async def write_only(db: Db, draw: Draw, recordcount: int, tables: int) -> None:
-    await update_index(db, draw, recordcount, tables)
-    await update_non_index(db, draw, recordcount, tables)
-    table, row = draw.choice(table_names(tables)), draw.between(1, recordcount)
-    deleted = await db.sql(f"DELETE FROM {table} WHERE id = $1", row)
-    if deleted.changed:  # in PostgreSQL it is not, if another transaction has just replaced the row
-        await insert(db, draw, table, row, recordcount)
+@oltp.operation(weight=if_chosen("write_only"), transaction=lambda skip_trx: not skip_trx)
+async def write_only(db: Db, draw: Draw, writes: Writes, dialect: str) -> None:
+    await writes.send(db, draw, dialect)
 
 
 @oltp.operation(weight=if_chosen("update_index"))
-async def update_index(db: Db, draw: Draw, recordcount: int, tables: int) -> None:
-    await db.sql(f"UPDATE {draw.choice(table_names(tables))} SET k = k + 1 WHERE id = $1", draw.between(1, recordcount))
+async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_updates: int) -> None:
+    table = draw.choice(names)
+    for _ in range(index_updates):
+        await db.sql(f"UPDATE {table} SET k = k + 1 WHERE id = $1", keys.one(draw))
 
 
 @oltp.operation(weight=if_chosen("update_non_index"))
-async def update_non_index(db: Db, draw: Draw, recordcount: int, tables: int) -> None:
-    table, row = draw.choice(table_names(tables)), draw.between(1, recordcount)
-    await db.sql(f"UPDATE {table} SET c = $1 WHERE id = $2", digits(draw, 119), row)
+async def update_non_index(db: Db, draw: Draw, names: list[str], keys: Keys, non_index_updates: int) -> None:
+    table = draw.choice(names)
+    for _ in range(non_index_updates):
+        row = keys.one(draw)
+        await db.sql(f"UPDATE {table} SET c = $1 WHERE id = $2", digits(draw, 119), row)
+
+
+@oltp.operation(weight=if_chosen("insert"), expect=["duplicate_key"])
+async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str, *, auto_inc: bool) -> None:
+    table, values = draw.choice(names), new_values(draw, keys)
+    if not auto_inc:
+        row = random.randrange(-(2**31), 0)  # noqa: S311  not from draw: a second run with the same seed needs new ids
+        await db.sql(insert_statement(table), row, *values)
+    elif dialect == "mysql":
+        await db.sql(insert_statement(table), 0, *values)
+    else:
+        await db.sql(f"INSERT INTO {table} (k, c, pad) VALUES ($1, $2, $3)", *values)
+
+
+@oltp.operation(weight=if_chosen("delete"))
+async def delete(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
+    deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.one(draw))
+    if not deleted.changed:
+        db.count(MISSING)
+
+
+@cache
+def points_query(table: str, points: int) -> str:
+    marks = ", ".join(f"${number}" for number in range(1, points + 1))
+    return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({marks})"
+
+
+@oltp.operation(weight=if_chosen("select_random_points"))
+async def select_random_points(
+    db: Db, draw: Draw, names: list[str], keys: Keys, random_points: int, threadcount: int
+) -> None:
+    points = [keys.of_client(draw, db.client, threadcount) for _ in range(random_points)]
+    await db.sql(points_query(names[0], random_points), *points)
+
+
+@cache
+def ranges_query(table: str, ranges: int) -> str:
+    conditions = " OR ".join(f"k BETWEEN ${number} AND ${number + 1}" for number in range(1, 2 * ranges, 2))
+    return f"SELECT count(k) FROM {table} WHERE {conditions}"
+
+
+@oltp.operation(weight=if_chosen("select_random_ranges"))
+async def select_random_ranges(
+    db: Db, draw: Draw, names: list[str], keys: Keys, number_of_ranges: int, delta: int, threadcount: int
+) -> None:
+    starts = [keys.of_client(draw, db.client, threadcount) for _ in range(number_of_ranges)]
+    bounds = [bound for start in starts for bound in (start, start + delta)]
+    await db.sql(ranges_query(names[0], number_of_ranges), *bounds)
+
+
+# ---- the check
 
 
 @oltp.check
-async def rows_and_index_are_whole(db: Db, recordcount: int, tables: int) -> str:
-    for table in table_names(tables):
+async def rows_and_index_are_whole(db: Db, names: list[str], recordcount: int, test: str) -> str:
+    found = 0
+    for table in names:
         [(by_key, by_index)] = await db.sql(
             f"""SELECT (SELECT COUNT(c) FROM {table} WHERE id BETWEEN 1 AND $1),
-                (SELECT COUNT(*) FROM {table} WHERE k >= 1 AND id + 0 <= $1)""",
+                (SELECT COUNT(*) FROM {table} WHERE k >= 1 AND id + 0 BETWEEN 1 AND $1)""",
             recordcount,
         )
-        assert by_key == recordcount, f"{table} has {by_key:,} rows instead of {recordcount:,}"
-        assert by_index == recordcount, f"the column k of {table} finds {by_index:,} of {recordcount:,} rows"
-    return f"all {recordcount * tables:,} rows are there"
+        assert by_index == by_key, f"the column k of {table} finds {by_index:,} of {by_key:,} rows"
+        assert by_key == recordcount or test == "delete", (
+            f"{table} has {by_key:,} rows instead of {recordcount:,} (after the test delete, add -p test=delete)"
+        )
+        found += by_key
+    if test == "delete":
+        return f"the index finds the {found:,} rows that are left"
+    return f"all {found:,} rows are there"

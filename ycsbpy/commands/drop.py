@@ -9,6 +9,7 @@ from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.deletion import Deletion, Dropped
 from ycsbpy.tables.which_life import open_table
+from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,6 +42,8 @@ def drop(
         raise _no_tables(database)
     if config.text("table").partition(":")[0] == _NOTES:
         raise config.error("table", "has the descriptions of all tables; drop these tables instead")
+    if isinstance(config, ConfigWithWorkload):
+        config.check_drop()
     run_blocking(_check(database, say))
     confirm(database.drop_question(all_keys=all_keys))
     return run_blocking(_drop(database, say, all_keys=all_keys))

@@ -8,10 +8,19 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = ["is_script", "shipped_models", "shipped_workload", "shipped_workloads"]
+__all__ = ["SYSBENCH_TESTS", "is_script", "shipped_models", "shipped_workload", "shipped_workloads"]
 
 _PACKAGE = Path(__file__).resolve().parents[1]
 _FOLDERS = (_PACKAGE / "_workloads", _PACKAGE.parent / "workloads")
+_OLTP_TESTS = (
+    *("read_write", "point_select", "read_only", "write_only"),
+    *("update_index", "update_non_index", "insert", "delete"),
+)
+SYSBENCH_TESTS = {
+    **{f"oltp_{test}": test for test in _OLTP_TESTS},
+    **{test: test for test in ("select_random_points", "select_random_ranges")},
+}
+"""sysbench's names, which stand for the model ``oltp`` with this value of its parameter ``test``."""
 
 
 def shipped_workload(name: str) -> Path | None:
@@ -31,7 +40,8 @@ def shipped_models() -> dict[str, Path]:
 
 def is_script(name: str) -> bool:
     """Whether this names a Python file or a shipped model, and not a file of properties."""
-    return name.lower().endswith(".py") or (name in shipped_models() and not Path(name).is_file())
+    is_model = name in SYSBENCH_TESTS or name in shipped_models()
+    return name.lower().endswith(".py") or (is_model and not Path(name).is_file())
 
 
 def _names(folder: Path) -> list[str]:

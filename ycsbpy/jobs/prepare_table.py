@@ -52,9 +52,9 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
         await life.create_table(table)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
-    await database.prepare(running, driver)
     if job.command == "load" or ready.is_new:
         await life.begin_load(job, driver, table, running.say)
+    await database.prepare(running, driver)
     return presence
 
 

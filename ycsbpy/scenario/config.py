@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import copy
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +11,8 @@ from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.shipped_workloads import is_script
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.scenario.definition import RETRIES, Step, checked_weight
+from ycsbpy.scenario import oltp_rules
+from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, scenario_in
@@ -18,7 +20,7 @@ from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of, workers_property
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ycsbpy.config import Command
     from ycsbpy.scenario.definition import Scenario
@@ -45,7 +47,12 @@ class ScenarioConfig(LoadConfig):
 
     @property
     def scenario(self) -> Scenario:
-        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
+        return self.adapted(scenario_in(self.source) if isinstance(self.source, Script) else self.source)
+
+    def adapted(self, scenario: Scenario) -> Scenario:
+        if oltp_rules.is_oltp(self):
+            scenario = oltp_rules.without_unused_steps(scenario, self)
+        return _with_chosen_transactions(scenario, self)
 
     def is_example(self, name: str) -> bool:
         return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BLOCKS)
@@ -53,23 +60,36 @@ class ScenarioConfig(LoadConfig):
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
         around = (*scenario.schema_steps.values(), *scenario._after_load_steps.values())  # noqa: SLF001  ours
-        return self._parameters_of([*scenario.load_steps, *_plain_steps(scenario), *around])
+        names = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario), *around])  # noqa: SLF001  ours
+        return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
-        of_records = self._parameters_of(self.scenario.load_steps)
+        """A parameter that reaches the load steps only through a derived value counts among these."""
+        of_records = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in of_records]
 
     def added_table_properties(self) -> Mapping[str, str]:
         if (identity := identity_of(self.source)) is None:
             return {}
         added = (name for name in self.table_properties() if name not in identity.table_parameters)
-        return {name: self.scenario.parameters[name].default or "" for name in added}
+        earlier = dict(identity.earlier_values)
+        return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
-    def _parameters_of(self, steps: Iterable[Step]) -> list[str]:
-        names = dict.fromkeys(argument.name for step in steps for argument in step.arguments)
-        return [name for name in names if name in self.scenario.parameters]
+    def subset_properties(self) -> Collection[str]:
+        return self.scenario._subset_parameters  # noqa: SLF001  ours
+
+    def check_drop(self) -> None:
+        if oltp_rules.is_oltp(self):
+            oltp_rules.check_may_drop(self)
 
     def for_command(self, command: Command) -> Config:
+        config: Config = self
+        if oltp_rules.is_oltp(self):
+            config = oltp_rules.for_load(self) if command == "load" else oltp_rules.for_run(self)
+        assert isinstance(config, ScenarioConfig)
+        return config._with_blocks(command)  # noqa: SLF001  of the same class
+
+    def _with_blocks(self, command: Command) -> Config:
         from ycsbpy.scenario.blocks import block_size
 
         config = replace(self, is_of_load=command == "load")
@@ -116,6 +136,8 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     if all(entry.name != WORKERS for entry in extra):
         extra.append(workers_property(is_shipped=identity_of(source) is not None))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
+    if identity_of(source) is IDENTITIES["oltp"]:
+        config = oltp_rules.with_implied_values(config, str(named[0]))
     _check(config, scenario)
     config = _with_chosen_weights(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
@@ -127,12 +149,12 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
 
 def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
     """The properties of a stored result. If a shipped model sends the same work today, they get its checksum, and the
-    defaults of the parameters and weights that it has gained since."""
+    values that they had in effect for the parameters and weights that it has gained since."""
     if (model := model_with_checksum(settings.get(CHECKSUM, ""))) is None:
         return dict(settings)
     checksum = IDENTITIES[model].checksum
     defaults = {entry.name: entry.default or "" for entry in _properties(scenario_in(Script.read(model)), checksum)}
-    return {**defaults, **settings, CHECKSUM: checksum}
+    return {**defaults, **dict(IDENTITIES[model].earlier_values), **settings, CHECKSUM: checksum}
 
 
 def _checksum_of(source: Script | Scenario) -> str | None:
@@ -187,6 +209,21 @@ def _with_chosen_weights(config: Config, scenario: Scenario) -> Config:
     return replace(config, settings={**config.settings, **weights})
 
 
+def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
+    """Set the ``transaction`` of each operation for which it depends on parameters."""
+    from ycsbpy.scenario.steps import call_plain
+
+    chosen = {
+        name: replace(step, transaction=checked_mode(call_plain(step.transaction_function, scenario, config), name))
+        for name, step in scenario.operations.items()
+        if step.transaction_function is not None
+    }
+    if chosen:
+        scenario = copy(scenario)
+        scenario.operations = scenario.operations | chosen
+    return scenario
+
+
 def _check(config: Config, scenario: Scenario) -> None:
     from ycsbpy.scenario.steps import with_parameters
 
@@ -204,7 +241,7 @@ def _check(config: Config, scenario: Scenario) -> None:
 
 
 def _warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = {argument.name for step in (*scenario.steps, *_plain_steps(scenario)) for argument in step.arguments}
+    arguments = set(scenario._inputs_of([*scenario.steps, *_plain_steps(scenario)]))  # noqa: SLF001  ours
     used = _USED_PROPERTIES | arguments
     has_own_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_own_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:

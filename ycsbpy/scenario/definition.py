@@ -21,7 +21,16 @@ from ycsbpy.scenario.expected import checked_names
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["MOST_RECORDS", "RETRIES", "Function", "Scenario", "Step", "checked_tables", "checked_weight"]
+__all__ = [
+    "MOST_RECORDS",
+    "RETRIES",
+    "Function",
+    "Scenario",
+    "Step",
+    "checked_mode",
+    "checked_tables",
+    "checked_weight",
+]
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
 Count = int | Callable[..., int]
@@ -58,6 +67,8 @@ class Step:
     """Whether a function of ``before_run`` may write."""
     weight_function: Step | None = None
     """Returns the weight for the parameters of a command. ``weight`` is then the one for their defaults."""
+    transaction_function: Step | None = None
+    """The same for ``transaction``."""
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -102,6 +113,8 @@ class Scenario:
         self.properties = {"table": name, "recordcount": recordcount, "operationcount": 1000, **(properties or {})}
         self.parameters: dict[str, Property] = {}
         self._parameter_defaults: dict[str, object] = {}
+        self._subset_parameters: set[str] = set()
+        self._derived: dict[str, Step] = {}
         self.operations: dict[str, Step] = {}
         self._load_steps: dict[str, Step] = {}
         self._after_load_steps: dict[str, Step] = {}
@@ -119,7 +132,7 @@ class Scenario:
     def has_transactions(self) -> bool:
         """Whether the scenario is written for transactional data."""
         steps = (*self.load_steps, *self.operations.values())
-        return self._transactions or any(step.transaction for step in steps)
+        return self._transactions or any(step.transaction or step.transaction_function for step in steps)
 
     @property
     def loads_in_blocks(self) -> bool:
@@ -172,15 +185,23 @@ class Scenario:
         minimum: float | None = None,
         maximum: float | None = None,
         choices: Sequence[str] = (),
+        subset: bool = False,
     ) -> None:
         """Declare a parameter, which ``-p NAME=VALUE`` sets. It has the type of its default. Each function with an
-        argument of this name gets its value."""
+        argument of this name gets its value.
+
+        A run or a check must have the value of the load. With ``subset``, it may have a lower one: the parameter counts
+        parts of the data, such as warehouses, of which it then uses the first."""
         _check_name(name, "a parameter")
         if find_property(name.lower()) is not None:
             raise UsageError(f"{name} is a property of ycsbpy: use it without declaring it, or choose another name")
         if type(default) not in _KINDS or (choices and not isinstance(default, str)):
             wanted = "a str, because it has choices" if choices else "a bool, int, float or str"
             raise UsageError(f"{name}: the default must be {wanted}, not {default!r:.40}")
+        if subset:
+            if type(default) is not int:
+                raise UsageError(f"{name}: the default must be an int, because it has subset, not {default!r:.40}")
+            self._subset_parameters.add(name)
         remember(name, shown(default))
         self._parameter_defaults[name] = default
         kind = Kind.CHOICE if choices else _KINDS[type(default)]
@@ -191,11 +212,38 @@ class Scenario:
         except ValueError as error:
             raise UsageError(str(error)) from None
 
+    def derive(self, name: str, function: Callable[..., object]) -> None:
+        """Declare a value that is computed from parameters before the clock starts. Each function with an argument of
+        this name gets it. ``function`` is a plain function or a class, whose arguments are filled by name; it is called
+        several times, and can raise ``UsageError`` to refuse the parameters."""
+        _check_name(name, "a derived value")
+        if name in self.parameters or name in self.lookups or find_property(name.lower()) is not None:
+            raise UsageError(f"{name} is a parameter, a property or a function of before_run; choose another name")
+        if not callable(function) or inspect.iscoroutinefunction(function):
+            raise UsageError(f"{name}: derive needs a plain function or a class, not {function!r:.40}")
+        step = _plain_step(name, function)
+        if name in self._inputs_of([step]):
+            raise UsageError(f"{name} cannot be derived from itself")
+        self._derived[name] = step
+
+    def _inputs_of(self, steps: Iterable[Step]) -> list[str]:
+        """The names of the arguments of these steps, and of all from which those are derived."""
+        names = [argument.name for step in steps for argument in step.arguments]
+        if derived := [self._derived[name] for name in names if name in self._derived]:
+            names += self._inputs_of(derived)
+        return list(dict.fromkeys(names))
+
     @overload
     def operation(self, function: Decorated, /) -> Decorated: ...
     @overload
     def operation(
-        self, /, *, weight: Weight = 1, transaction: Mode = False, name: str = "", expect: Sequence[str] = ()
+        self,
+        /,
+        *,
+        weight: Weight = 1,
+        transaction: Mode | Callable[..., Mode] = False,
+        name: str = "",
+        expect: Sequence[str] = (),
     ) -> Callable[[Decorated], Decorated]: ...
     def operation(
         self,
@@ -203,7 +251,7 @@ class Scenario:
         /,
         *,
         weight: Weight = 1,
-        transaction: Mode = False,
+        transaction: Mode | Callable[..., Mode] = False,
         name: str = "",
         expect: Sequence[str] = (),
     ) -> Callable[..., Any]:
@@ -213,16 +261,17 @@ class Scenario:
 
         With ``transaction``, the function is one transaction, and is called again with the same draws after a conflict.
         Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide. With ``db.sql``,
-        write an isolation level such as ``"serializable"``, or ``True`` for the server's default.
+        write an isolation level such as ``"serializable"``, or ``True`` for the server's default. Like the weight, it
+        can be a function of parameters.
 
         ``expect`` names refusals of the server that are no failures, such as ``"duplicate_key"``. They are counted. One
         that the function does not catch ends the operation, and rolls its transaction back.
         """
 
         def add(function: Function) -> Function:
-            step = _make_step(function, ("db", "draw"), name, transaction)
+            step = _make_step(function, ("db", "draw"), name, transaction=False)
             _check_name(step.name, "an operation")
-            step = self._with_weight(step, weight)
+            step = self._with_transaction(self._with_weight(step, weight), transaction)
             step = replace(step, expected=checked_names(expect, step.name))
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
@@ -237,13 +286,24 @@ class Scenario:
         if not callable(weight):
             return replace(step, weight=checked_weight(weight, step.name))
         function = _plain_step(f"the weight of {step.name}", weight)
+        usual = checked_weight(self._call_with_defaults(function), step.name)
+        return replace(step, weight=usual, weight_function=function)
+
+    def _with_transaction(self, step: Step, transaction: Mode | Callable[..., Mode]) -> Step:
+        if not callable(transaction):
+            return replace(step, transaction=checked_mode(transaction, step.name))
+        function = _plain_step(f"the transaction of {step.name}", transaction)
+        usual = checked_mode(self._call_with_defaults(function), step.name)
+        return replace(step, transaction=usual, transaction_function=function)
+
+    def _call_with_defaults(self, function: Step) -> object:
         defaults = {}
         for argument in function.arguments:
             if argument.name in self.parameters:
                 defaults[argument.name] = self._parameter_defaults[argument.name]
             elif argument.default is argument.empty:
                 raise UsageError(f"{function.name}: declare the parameter {argument.name} before the operation")
-        return replace(step, weight=checked_weight(weight(**defaults), step.name), weight_function=function)
+        return function.function(**defaults)
 
     @overload
     def load(self, function: Decorated, /) -> Decorated: ...
@@ -335,13 +395,18 @@ def _make_step(function: Function, first: tuple[str, ...], name: str, transactio
     arguments = tuple(inspect.signature(function).parameters.values())
     if not inspect.iscoroutinefunction(function) or len(arguments) < len(first):
         raise UsageError(f"write async def {name}({', '.join(first)})")
+    named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
+    return Step(name, function, tuple(named), checked_mode(transaction, name))
+
+
+def checked_mode(transaction: object, name: str) -> Mode:
+    """Raises ``UsageError`` for what cannot be the ``transaction`` of a step."""
     if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
         raise UsageError(
             f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
             f'"serializable", not {transaction!r:.40}'
         )
-    named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(name, function, tuple(named), transaction)
+    return cast("Mode", transaction)
 
 
 def checked_weight(weight: object, name: str) -> float:

@@ -32,6 +32,10 @@ class LoadConfig(ConfigWithWorkload):
     @abstractmethod
     def scenario(self) -> Scenario: ...
 
+    @abstractmethod
+    def adapted(self, scenario: Scenario) -> Scenario:
+        """A declared scenario with the steps that these parameters give it."""
+
     def numbered_steps(self) -> list[NumberedStep]:
         """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
         from ycsbpy.scenario.load_steps import numbered_steps
@@ -75,11 +79,14 @@ class LoadConfig(ConfigWithWorkload):
         """Raise ``UsageError`` for a part of a load that has an order. Only workers can wait for each other."""
         if self.integer("recordcount") and not self._end_of_load():
             raise UsageError("each load step has the count 0, so there is nothing to load")
-        if not self.has_order:
-            return
-        reason = "the parts of this load would not wait for each other, which its steps and after_load need"
+        if self.has_order and (name := self.dividing_property()):
+            reason = "the parts of this load would not wait for each other, which its steps and after_load need"
+            advice = "use --workers" if name == "shard" else "load all of it, or use --resume"
+            raise self.error(name, f"{reason}; {advice}")
+
+    def dividing_property(self) -> str:
+        """The property with which the user has made this load a part of a larger one; empty if there is none."""
         if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
-            raise self.error("shard", f"{reason}; use --workers")
-        for name in ("insertstart", "insertcount"):
-            if not self.is_default(name) and not set_by_resume(self, name):
-                raise self.error(name, f"{reason}; load all of it, or use --resume")
+            return "shard"
+        names = ("insertstart", "insertcount")
+        return next((name for name in names if not self.is_default(name) and not set_by_resume(self, name)), "")

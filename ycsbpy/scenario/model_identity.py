@@ -29,9 +29,11 @@ class Identity(NamedTuple):
     """Choose a new one if the work changes. Until 0.5.0, it was that of the file."""
     table_parameters: tuple[str, ...] = ()
     """The parameters that the descriptions of its tables have always had. Never add one: a table that was loaded
-    before a parameter existed counts as loaded with its default."""
+    before a parameter existed counts as loaded with its default, or with its value in ``earlier_values``."""
     checksum_in_0_4: str = ""
     """If the file of version 0.4.0 was another one, with the same work."""
+    earlier_values: tuple[tuple[str, str], ...] = ()
+    """New parameters whose defaults change the load, each with the value that loads as earlier releases did."""
 
 
 IDENTITIES = {
@@ -39,7 +41,12 @@ IDENTITIES = {
     "filesystem": Identity("621efdea", ("directories",)),
     "indexed": Identity("151839fe"),
     "leaderboard": Identity("2b402e60"),
-    "oltp": Identity("e0d34c9f", ("tables",), checksum_in_0_4="8fcf0ee2"),
+    "oltp": Identity(
+        "e0d34c9f",
+        ("tables",),
+        checksum_in_0_4="8fcf0ee2",
+        earlier_values=(("auto_inc", "false"), ("index_first", "true"), ("parallel_tables", "false")),
+    ),
     "sessions": Identity("afee23d9", ("lifetime", "size")),
     "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab"),
     "tpcc": Identity("c3a9e517", ("customers", "items", "warehouses")),
@@ -49,7 +56,9 @@ IDENTITIES = {
 def identity_of(source: Script | Scenario) -> Identity | None:
     """The identity of a shipped model; ``None`` for any other scenario, also for a copy of a model's file."""
     path = Path(getattr(source, "path", ""))
-    return IDENTITIES.get(path.stem) if shipped_models().get(path.stem) == path else None
+    if path.stem in IDENTITIES and shipped_models().get(path.stem) == path:
+        return IDENTITIES[path.stem]
+    return None
 
 
 def model_with_checksum(checksum: str) -> str | None:

@@ -13,7 +13,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import safe_data
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, shipped_models
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.garbage import before_foreign_code
@@ -42,7 +42,7 @@ class Script:
         """Read a file or a shipped model, and run it unless it is as it was before. Raises ``UsageError``."""
         models = shipped_models()
         try:
-            path = models.get(name) or Path(name).expanduser().absolute()
+            path = models.get("oltp" if name in SYSBENCH_TESTS else name) or Path(name).expanduser().absolute()
             with path.open("rb") as file:
                 source = file.read(_MOST_BYTES + 1)
         except (OSError, RuntimeError, ValueError) as error:

@@ -48,6 +48,7 @@ def _is_for_another_value(argument: inspect.Parameter, role: str, scenario: Scen
         return True
     if name == role or (role == "db" and name in _OTHER_WORDS_FOR_DB and name not in scenario.parameters):
         return False
-    is_filled_by_name = name in scenario.parameters or name in scenario.lookups or find_property(name) is not None
+    declared = (*scenario.parameters, *scenario.lookups, *scenario._derived)  # noqa: SLF001  ours
+    is_filled_by_name = name in declared or find_property(name) is not None
     has_own_value = argument.default is not argument.empty and argument.default is not None
     return is_filled_by_name or has_own_value or name in _BY_POSITION

@@ -78,6 +78,9 @@ def with_parameters(
                 raise UsageError(f"{place_of(step.function)}: {step.name}: only operations get the result of {name}")
             values[name] = (found or {}).get(name)
             continue
+        if derived := scenario._derived.get(name):  # noqa: SLF001  ours
+            values[name] = call_plain(derived, scenario, config)
+            continue
         if name not in scenario.parameters and argument.default is not argument.empty:
             continue
         if name not in config.settings:
@@ -96,6 +99,8 @@ def call_plain(step: Step, scenario: Scenario, config: Config) -> object:
     function = with_parameters(step, scenario, config)
     try:
         return function()
+    except UsageError:
+        raise
     except Exception as error:
         raise UsageError(f"{step.name} has failed: {located(error, file_of(step.function))}") from error
 

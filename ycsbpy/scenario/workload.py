@@ -194,7 +194,7 @@ class ScenarioWorkload(StepSource, Workload):
     def _stand_in(self) -> Scenario:
         """The scenario for samples. A load step may have state, such as a file that it reads, so a script is run a
         second time. A scenario without a script is sampled only if the user asks for splits."""
-        return self.script.run() if self.script else self.scenario
+        return self.config.adapted(self.script.run()) if self.script else self.scenario
 
     def _sample(self, most: int) -> list[Rehearsed]:
         """What the load steps do for about so many records. Each step has its share of them, and at least one."""

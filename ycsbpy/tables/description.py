@@ -218,7 +218,8 @@ class Description:
     def changed_parameters(self, config: Config) -> str:
         """Name the parameters that a scenario's load has gained or lost since this load; empty if none."""
         then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
-        gained = (now - then - set(self.unknown_parameters(config))) & as_in_releases(description_of(config)).keys()
+        implied = {*self.unknown_parameters(config), *_usual_values(config)}
+        gained = (now - then - implied) & as_in_releases(description_of(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
@@ -236,6 +237,13 @@ class Description:
             for name in names
             if not is_explicit(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
+
+    def subset_for(self, config: Config) -> dict[str, str]:
+        """The parameters with which the user asks for only a part of the loaded data, with the user's values."""
+        names = config.subset_properties() if isinstance(config, ConfigWithWorkload) else ()
+        loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
+        lower = (name for name in loaded if is_explicit(config, name) and config.integer(name) < loaded[name])
+        return {name: str(config.integer(name)) for name in lower}
 
     def other_secrets(self, config: Config) -> list[str]:
         """The secrets that are known to have had another value in this load."""
@@ -283,14 +291,15 @@ def may_be_cured(config: Config, error: UsageError, *more: str) -> bool:
 def completed(config: Config, text: str, records: int = 0) -> Config:
     """Complete the configuration by a stored description. Raises ``PropertyError`` if the user has set a value that
     contradicts it; only ``recordcount`` may be another one, up to the ``records`` that the table has now."""
-    table, advice = printable(config.text("table")), "--ignore-manifest keeps your value"
+    table = printable(config.text("table"))
     description = Description.parse(text, table)
     if description is None and text.startswith('{"'):  # null stores have a row for every key
         reason = f"this version cannot read the description of the table {table}"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
     if description is None or not description.applies_to(config):
         return config
-    values = dict(description.properties)
+    values = {**description.properties, **description.subset_for(config)}
+    advice = _advice_to_insist(description, config)
     for warning in _parameter_warnings(description, config, table):
         config = config.with_warning(warning)
     if is_explicit(config, "recordcount"):
@@ -305,6 +314,17 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
             if is_explicit(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
     return description.taken(config, values, advice)
+
+
+def _advice_to_insist(description: Description, config: Config) -> str:
+    """How to keep a value that contradicts the description, without losing the other values of the load."""
+    loaded, wanted = {**_usual_values(config), **description.properties}, config.everything()
+    names = (name for name in (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)) if not is_explicit(config, name))
+    flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
+    advice = "--ignore-manifest keeps your value"
+    if flags:
+        advice += f", and then needs {printable(' '.join(flags), 400)}"
+    return advice
 
 
 def _parameter_warnings(description: Description, config: Config, table: str) -> Iterator[str]:

@@ -11,7 +11,7 @@ from ycsbpy.workload.explain import EARLIER_REGION_MIB
 if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
-__all__ = ["SCATTER_S", "USUAL_STORES", "check_load_keys", "region_boundaries", "suggested_regions"]
+__all__ = ["SCATTER_S", "USUAL_STORES", "check_load_keys", "region_boundaries", "regions_for_size", "suggested_regions"]
 
 SCATTER_S = 60.0
 """How long a load waits until PD has distributed the Regions."""
@@ -29,7 +29,12 @@ def check_load_keys(workload: Workload) -> None:
 
 def suggested_regions(workload: Workload, stores: int) -> int:
     """Return the number of Regions that the records would fill anyway, but at least a few for each store."""
-    size = -(-workload.load_bytes() // (EARLIER_REGION_MIB << 20))
+    return regions_for_size(workload.load_bytes(), stores)
+
+
+def regions_for_size(table_bytes: int, stores: int) -> int:
+    """Like ``suggested_regions``, for a table of this size."""
+    size = -(-table_bytes // (EARLIER_REGION_MIB << 20))
     return min(MAX_PRE_SPLIT, max(size, _PER_STORE * stores))
 
 

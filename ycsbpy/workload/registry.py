@@ -19,7 +19,7 @@ from ycsbpy.workload.given_table import workload_of_class
 from ycsbpy.workload.namesakes import without_namesakes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.config import Command
 
@@ -49,6 +49,14 @@ class ConfigWithWorkload(Config, ABC):
     @abstractmethod
     def added_table_properties(self) -> Mapping[str, str]:
         """Those of ``table_properties`` that earlier releases did not have, with the values that load as they did."""
+
+    @abstractmethod
+    def subset_properties(self) -> Collection[str]:
+        """Its own properties for which a run may have a lower value than the load."""
+
+    @abstractmethod
+    def check_drop(self) -> None:
+        """Raise ``UsageError`` if the properties name data that must not be dropped."""
 
     @abstractmethod
     def for_command(self, command: Command) -> Config:

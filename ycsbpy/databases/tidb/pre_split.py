@@ -1,7 +1,7 @@
 """Splits YCSB's table in TiDB into Regions and lets PD distribute them, at the same keys as on TiKV.
 
 A table with a NONCLUSTERED primary key has two parts: the index is in the order of the keys, and the rows are in the
-order of a hidden number. Each part gets the wanted number of Regions.
+order of a hidden number. Each part gets the wanted number of Regions, and so does each table of the model ``oltp``.
 """
 
 from __future__ import annotations
@@ -9,11 +9,20 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.properties import MAX_PRE_SPLIT
 from ycsbpy.databases.mysql.design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.job_checks import intent_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted
-from ycsbpy.workload.boundaries import SCATTER_S, USUAL_STORES, check_load_keys, region_boundaries, suggested_regions
+from ycsbpy.workload.boundaries import (
+    SCATTER_S,
+    USUAL_STORES,
+    check_load_keys,
+    region_boundaries,
+    regions_for_size,
+    suggested_regions,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -32,6 +41,7 @@ _ANSWER_S = 15.0
 """How long TiDB may take for an answer, beyond the time in which it waits for PD."""
 _ROW_IDS = 2**63
 """``SHARD_ROW_ID_BITS`` spreads the hidden numbers over this range."""
+_OLTP_ROW_BYTES = 230
 
 
 class _Region(NamedTuple):
@@ -42,9 +52,19 @@ class _Region(NamedTuple):
 
 def check_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
-    if intent_of(job, lambda _: None, is_new=False).is_scenario:
-        raise NotSupportedError("presplit: splits no table of a scenario in SQL; on TiDB, its schema can SPLIT TABLE")
-    check_load_keys(job.workload)
+    if not intent_of(job, lambda _: None, is_new=False).is_scenario:
+        check_load_keys(job.workload)
+        return
+    from ycsbpy.scenario.oltp_rules import is_oltp
+
+    if not is_oltp(job.config) or not job.workload.needs_load:
+        raise NotSupportedError(
+            "presplit: splits no table of a scenario in SQL, except those that oltp loads; a schema can SPLIT TABLE"
+        )
+    if job.settings.pre_split * job.config.integer("tables") > MAX_PRE_SPLIT:
+        raise job.config.error(
+            "presplit", f"counts for each table, and all together can have {MAX_PRE_SPLIT:,} Regions"
+        )
 
 
 def check_server_splits(driver: MysqlDriver) -> None:
@@ -55,6 +75,8 @@ def check_server_splits(driver: MysqlDriver) -> None:
 async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
     """Split the table of a load, and return one line about the result, also if it is incomplete: a load works with any
     Regions."""
+    if tables := life_of(job.workload).tables:
+        return await _split_oltp(job, driver, tables)
     layout = await driver.catalog().look_at(job.workload.table)
     if not layout.key.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
@@ -63,18 +85,38 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
     table, splits = driver.dialect.qualified(layout.name), _splits(layout, keys, job.config.integer("recordcount"))
     if len(splits) > 1 and not _spreads_rows(layout):
         warn(f"with {NONCLUSTERED} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time")
-    seconds = SCATTER_S // max(1, len(splits))
-    statements = [f"SET tidb_wait_split_region_finish = 1, tidb_wait_split_region_timeout = {seconds:.0f}"]
-    statements += [f"SPLIT TABLE {table} {split}" for split in splits]
+    return await _split(driver, [table], splits, planned=len(splits) * len(keys) + 1)
+
+
+async def _split_oltp(job: Job, driver: MysqlDriver, tables: Sequence[str]) -> str:
+    """Split each table evenly by its ids, which go from 1 to ``recordcount``."""
+    rows, wanted = job.config.integer("recordcount"), job.settings.pre_split
+    if not wanted:
+        wanted = min(regions_for_size(rows * _OLTP_ROW_BYTES, await _stores(driver)), MAX_PRE_SPLIT // len(tables))
+    parts = min(wanted, rows)
+    ids = ", ".join(f"({part * rows // parts + 1})" for part in range(1, parts))
+    return await _split(driver, tables, [f"BY {ids}"] if ids else [], planned=parts * len(tables))
+
+
+async def _split(driver: MysqlDriver, tables: Sequence[str], splits: Sequence[str], planned: int) -> str:
+    """Apply the ``splits`` to each table. TiDB waits only for the last table, so PD distributes all at once."""
+    what = "the table" if len(tables) == 1 else f"the {len(tables)} tables"
+    seconds, statements = SCATTER_S // max(1, len(splits)), []
+    for table in tables:
+        waits = int(table == tables[-1])
+        statements += [f"SET tidb_wait_split_region_finish = {waits}, tidb_wait_split_region_timeout = {seconds:.0f}"]
+        statements += [f"SPLIT TABLE {table} {split}" for split in splits]
     try:
         async with asyncio.timeout(SCATTER_S + _ANSWER_S):
-            rows = await driver.rows_after(statements, f"SHOW TABLE {table} REGIONS")
+            rows = [*await driver.rows_after(statements, f"SHOW TABLE {tables[0]} REGIONS")]
+            for table in tables[1:]:
+                rows += await driver.rows_after([], f"SHOW TABLE {table} REGIONS")
     except TimeoutError:
-        return f"TiDB has not split the table within {SCATTER_S + _ANSWER_S:g} s, so the load begins without waiting"
+        return f"TiDB has not split {what} within {SCATTER_S + _ANSWER_S:g} s, so the load begins without waiting"
     except ClusterError as error:
-        return f"the table may not be split: {error}"
+        return f"{what} may not be split: {error}"
     regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}
-    return _result(list(regions.values()), planned=len(splits) * len(keys) + 1)
+    return _result(list(regions.values()), planned, what)
 
 
 async def _stores(driver: MysqlDriver) -> int:
@@ -101,9 +143,9 @@ def _splits(layout: Layout, keys: Sequence[bytes], records: int) -> list[str]:
     return [f"INDEX `PRIMARY` {by_keys}", "BY " + ", ".join(f"({part * row_ids // parts})" for part in range(1, parts))]
 
 
-def _result(regions: Sequence[_Region], planned: int) -> str:
+def _result(regions: Sequence[_Region], planned: int, what: str = "the table") -> str:
     """Say what TiDB shows after the split."""
     made = counted(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
     if moving := sum(region.is_moving for region in regions):
-        return f"split the table into {made}; PD is still distributing {moving:,} of them"
-    return f"split the table into {made}, with leaders on {counted(len({each.store for each in regions}), 'store')}"
+        return f"split {what} into {made}; PD is still distributing {moving:,} of them"
+    return f"split {what} into {made}, with leaders on {counted(len({each.store for each in regions}), 'store')}"
