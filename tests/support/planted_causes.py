@@ -268,7 +268,7 @@ PLANTED += [
 ]
 PLANTED += [
     *(Planted(kind, book.far_server, "slow_network", "round trip") for kind in (*SQL, *SLOW_DISKS[2:])),
-    Planted(PG, book.far_transactions, "slow_network", "6 round trips of 3"),
+    Planted(PG, book.far_transactions, "slow_network", "7 round trips of 3"),
     Planted(SlowMariaDB, book.far_hot_row, "slow_network", "round trips", also="conflicts"),
     *(Planted(kind, book.slow_trigger, "slow_statement", "a trigger") for kind in SQL[:2]),
     Planted(PG, book.foreign_key_without_an_index, "full_scan", "a foreign key in part", "DELETE FROM item"),

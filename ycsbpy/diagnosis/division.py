@@ -15,6 +15,7 @@ from ycsbpy.diagnosis.breakdown import stages_of_request
 from ycsbpy.diagnosis.causes import FAR_NS
 from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
 from ycsbpy.diagnosis.metrics import READS, WRITES
+from ycsbpy.measure.call_counts import BEGINNINGS
 from ycsbpy.measure.waits import PART_OF
 from ycsbpy.runner.contention import share_of_lost_attempts
 
@@ -80,6 +81,8 @@ def _round_trips(calls: Sequence[Call], server: ServerFigures) -> float:
     if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
         commits = sum(call.counts.count for call in calls if call.is_commit)
         most = min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations  # pipelines
+        if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
+            most = sum(each.count for each in counts.statements.values()) / first.operations
         least = min(most, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations)  # calls at once
     if server.round_trip_ns < FAR_NS:
         return least
