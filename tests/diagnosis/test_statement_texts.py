@@ -14,7 +14,7 @@ from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.problems import Cause
 from ycsbpy.report.page.why_section import why_section
 from ycsbpy.report.statement_changes import Side, largest_change
-from ycsbpy.report.why import why_lines
+from ycsbpy.report.why import where_time_went, why_lines
 from ycsbpy.runner.client_estimate import _needs_diagnosis
 from ycsbpy.runner.run_problems import _find_missed_target
 
@@ -124,3 +124,13 @@ def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
     counts = StatementCounts(1, sum_ns=50)
     call = Call("add", text, counts, ns=50, operations=1, operation_ns=100, fastest_operation_ns=100)
     assert (subject_of([call], None, ["add"]) is not None) == is_named
+
+
+@pytest.mark.parametrize(("running_ms", "is_named"), [(8, True), (1, False)])
+def test_on_a_busy_machine_the_only_statement_is_named_if_the_server_works_long(running_ms, is_named):
+    summary = diagnosed("computing_statement-postgresql-untimed")
+    (time,) = summary.diagnosis.breakdowns
+    time = replace(time, parts_ns={"running": running_ms * 10**6, "core": (9 - running_ms) * 10**6})
+    busy = replace(summary.findings[0], rule="other_programs")
+    summary = replace(summary, diagnosis=replace(summary.diagnosis, breakdowns=(time,), findings=(busy,)))
+    assert bool(where_time_went(summary).statement) == is_named

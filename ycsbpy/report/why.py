@@ -65,7 +65,8 @@ _NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
 _LEAST_SHOWN_SHARE = 0.1
 _MOST_SHOWN_PLACES = 3
 _NOTABLE_GAP_NS = 2_000_000
-_ABOUT_NO_CALL = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic")
+_SERVER_WORK, _LONG_WORK_NS = ("running", "tidb"), 2_000_000
+_ABOUT_NO_CALL = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
 _WITHOUT_CAUSE = (*_ABOUT_NO_CALL, UNEXPLAINED_TIME, SLOW_STORES)
 _LONGEST_STATEMENT = 220
 _MOST_PLACES = 3
@@ -148,7 +149,9 @@ def where_time_went(summary: Summary) -> Lead:
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)
     is_only_call = subject is not None and subject.share >= 1 - _LEAST_SHOWN_SHARE and subject.per_operation < 2
-    if subject is None or (is_only_call and all(each.rule in _ABOUT_NO_CALL for each in diagnosis.findings)):
+    works_long = any(_of(each, _SERVER_WORK) >= _LONG_WORK_NS for each in shown)
+    is_about_call = works_long or any(each.rule not in _ABOUT_NO_CALL for each in diagnosis.findings)
+    if subject is None or (is_only_call and not is_about_call):
         return Lead(f"{times}. {ending}".strip())
     is_one_word = " " not in subject.text
     text = times + _share_of(subject) + _name_of(subject, is_one_word=is_one_word)
