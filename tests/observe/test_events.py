@@ -14,7 +14,7 @@ from ycsbpy.measure.progress import Progress, Silent
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.observe.events import MANY_REGIONS, Changes, EventLog, recorded_events
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, StoreFacts
+from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, StoreFacts, stores_of
 from ycsbpy.ops import Phase
 
 STORES = tuple(StoreFacts(store_id, f"10.0.0.{store_id}:20160", leaders=2) for store_id in (1, 4, 5))
@@ -144,3 +144,13 @@ def test_an_address_that_does_not_speak_http_is_reported_as_pd_without_an_answer
     monkeypatch.setattr(pd._opener, "open", no_http)
     with pytest.raises(ClusterError, match="PD does not answer"):
         pd.get("/stores")
+
+
+@pytest.mark.parametrize("never", ["1970-01-01T00:00:00Z", "1969-12-31T19:00:00-05:00"])
+def test_a_new_store_is_down_until_its_first_heartbeat_and_has_only_joined(never):
+    changes, texts, lately = Changes(), [], "2026-01-01T00:00:00Z"
+    changes.of_stores([], 0)
+    for state, heartbeat in (("Down", never), ("Up", lately), ("Down", lately), ("Up", lately)):
+        store = {"store": {"id": 4, "state_name": state}, "status": {"last_heartbeat_ts": heartbeat}}
+        texts.append([event.text.split()[-1] for event in changes.of_stores(stores_of({"stores": [store]}), 0)])
+    assert texts == [["joined"], [], ["Up"], ["Down"]]

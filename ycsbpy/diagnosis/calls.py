@@ -9,6 +9,7 @@ from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import Subject
 from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.statement_groups import grouped, groups_of
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import TOTAL
 
@@ -33,7 +34,7 @@ class Call(NamedTuple):
     """All calls with one text in one kind of operation. An operation that is no scenario's is one call without a text.
 
     ``ns`` is their part of the ``operation_ns`` that all ``operations`` of this kind took. It is less than the sum of
-    their times if calls ran at once."""
+    their times if calls ran at once. ``texts`` are the statements of a group on numbered tables, or only ``text``."""
 
     operation: str
     text: str
@@ -42,6 +43,7 @@ class Call(NamedTuple):
     operations: int
     operation_ns: float
     fastest_operation_ns: float
+    texts: tuple[str, ...] = ()
 
     @property
     def share(self) -> float:
@@ -108,7 +110,7 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
     if counts is None:
         yield Call(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
-    named = timed_calls(counts)
+    named, groups = grouped(timed_calls(counts)), groups_of(timed_calls(counts))
     if OTHER_STATEMENTS in named:  # rare texts are like the others, and have their names only because they came first
         for text in [text for text, each in named.items() if each.count < count / 20 and text != OTHER_STATEMENTS]:
             named[OTHER_STATEMENTS] += named.pop(text)
@@ -119,7 +121,8 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
             named[text] = each
     fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
     for text, each in named.items():
-        yield Call(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns)
+        texts = tuple(groups.get(text, [text]))
+        yield Call(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns, texts)
 
 
 def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collection[str]) -> Subject | None:

@@ -11,6 +11,7 @@ from ycsbpy.diagnosis.client_waits import with_client_waits
 from ycsbpy.diagnosis.division import divided
 from ycsbpy.diagnosis.figures import Figures
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
+from ycsbpy.diagnosis.plan_cache import low_hit_rates
 from ycsbpy.diagnosis.rules import store_causes
 from ycsbpy.diagnosis.server_figures import ServerFigures
 from ycsbpy.diagnosis.server_rules import events, server_causes
@@ -90,6 +91,7 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
         is_short=is_short,
         _subject=None if is_short or counters.restarted else _subject(run, causes),
         _operation=causes[0].operation if causes else "",
+        _counters=replace(counters, low_plan_cache=low_hit_rates(summary, counters) if is_whole else ()),
     )
 
 

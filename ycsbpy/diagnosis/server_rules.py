@@ -18,7 +18,7 @@ from ycsbpy.measure.diagnosis import EVICTIONS, IN_CLIENT, RESTART, SLOW_NETWORK
 from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.measure.waits import PART_OF
-from ycsbpy.wording import counted
+from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -102,6 +102,13 @@ def events(counters: Counters) -> tuple[Finding, ...]:
     if evicted := round(counters.of("evictions")):
         evidence = f"the server evicted {counted(evicted, 'key')} to stay below its limit of memory"
         found.append(Finding(EVICTIONS, "Keys evicted", evidence, "Unless it is meant to, give it more memory"))
+    if counters.ddl_jobs:
+        job, *others = sorted(counters.ddl_jobs, key=lambda job: job.from_wall_ns - job.until_wall_ns)
+        evidence = f"{job.name} ran for {duration(job.until_wall_ns - job.from_wall_ns)} of this phase"
+        if others:
+            evidence += f", beside {counted(len(others), 'shorter job')}"
+        advice = "Unless that is the experiment, repeat the run when ADMIN SHOW DDL JOBS lists no running job"
+        found.append(Finding("ddl_job", "Schema change", evidence, advice))
     return tuple(found)
 
 

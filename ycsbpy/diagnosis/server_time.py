@@ -80,7 +80,7 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
     if words == "begin":
         beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
-    if same := [call for call in calls if call.text and words_of(call.text) == words]:
+    if same := [call for call in calls if words in map(words_of, call.texts)]:
         return same
     unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]
     others = _ONLY_WRITING if words.startswith("select") else _ONLY_READING
@@ -89,6 +89,9 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
 
 def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
     """How often these calls can have sent a statement. Further executions are those of other programs or shards."""
+    if len(call.texts) > 1:
+        statements = server.run.summary.calls[call.operation].statements
+        return sum(statements[text].count for text in call.texts if words_of(text) == words)
     if call.text and not call.text.startswith("db.") and words != "begin":
         return call.counts.count
     for_a_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
@@ -185,7 +188,7 @@ def call_of_command(calls: Sequence[Call], name: str) -> Call | None:
 
 def _candidates(calls: Sequence[Call], activity: str, statement: str) -> Sequence[Call]:
     """The calls that may have had a wait."""
-    found = [call for call in calls if call.text and call.text == statement]
+    found = [call for call in calls if statement in call.texts]
     if not found and activity in _OF_WRITES:
         found = [call for call in calls if call.operation not in READING_KINDS]
     return found or calls

@@ -19,6 +19,8 @@ from ycsbpy.diagnosis.server_time import call_of_command, calls_with_words, is_o
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.silences import has_outage, silent_ns
+from ycsbpy.measure.statement_groups import numbered_like
+from ycsbpy.measure.statement_words import CUT, words_of
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import duration
@@ -44,8 +46,10 @@ _SLOW_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
 _NOTABLE_LOAD = 0.1
 """If a command fills this share of a Redis server's time, the other commands wait for it."""
-_QUERY = re.compile(r"\W*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE)
-_SOURCES = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
+_QUERY = re.compile(
+    r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
+)
+_SOURCES = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.*]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
 _FILTERS = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
 _JOINS = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
 _SORTS = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
@@ -79,8 +83,8 @@ def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
     calls = [call for call in calls if _unblocked_ns(server, call) >= NOTABLE * _unblocked_ns(server, *calls)]
     if counters.is_tidb:
         return next(filter(None, (_counted_scan(server, call) for call in calls)), None)
-    counts = counters.by_name("full_scans")
-    scanned = [_Reads(rows, counts.get(table, 0.0), table) for table, rows in counters.by_name("scanned_rows").items()]
+    counts, rows_by_table = _by_table(server, "full_scans"), _by_table(server, "scanned_rows")
+    scanned = [_Reads(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
     for reads in (*sorted(scanned, reverse=True), _Reads(counters.of("indexed_rows"), None)):
         fitting = [call for call in calls if server.run.is_whole and _fits(server, call, reads)]
         if call := next((call for call in fitting if _names(call, reads.table)), next(iter(fitting), None)):
@@ -88,10 +92,22 @@ def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return next(filter(None, (_sampled_scan(server, call) for call in calls)), None)
 
 
+def _by_table(server: ServerFigures, counter: str) -> dict[str, float]:
+    """A counter for each table. Numbered tables are added up, if the calls name them only as a group."""
+    sums: dict[str, float] = {}
+    for table, value in server.counters.by_name(counter).items():
+        names = (name for name in (table, numbered_like(table)) for call in server.run.calls if _names(call, name))
+        name = next(names, table) if table else ""
+        sums[name] = sums.get(name, 0.0) + value
+    return sums
+
+
 def rows_per_call(server: ServerFigures, call: Call, counter: str) -> float:
     """The mean of a counter that the server keeps for each statement."""
     counters, calls = server.counters, server.run.calls
     ours = {words: rows for words, rows in counters.by_name(counter).items() if call in calls_with_words(calls, words)}
+    if len(call.texts) > 1:
+        return sum(ours.values()) / (sum(counters.of(f"executions:{words_of(text)}") for text in call.texts) or 1)
     return max((rows / (counters.of(f"executions:{words}") or 1) for words, rows in ours.items()), default=0.0)
 
 
@@ -100,7 +116,7 @@ def _counted_scan(server: ServerFigures, call: Call) -> Blame | None:
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
     if rows < max(_MANY_ROWS * call.counts.count, _WASTEFUL * _rows_used(server, call)):
         return None
-    scanned = server.counters.by_name("scanned_rows")
+    scanned = _by_table(server, "scanned_rows")
     tables = [table for table in scanned if scanned[table] >= _MOSTLY * rows and (_names(call, table) or not call.text)]
     table = max(tables, key=scanned.__getitem__, default="")
     return _wasteful_reads(server, call, _Reads(rows, call.counts.count if table else None, table))
@@ -112,7 +128,9 @@ def _unblocked_ns(server: ServerFigures, *calls: Call) -> float:
 
 
 def _names(call: Call, table: str) -> bool:
-    return bool(table) and re.search(rf"\b{re.escape(table)}\b", call.text, re.IGNORECASE) is not None
+    """Whether a statement names a table. A statement that was cut may name any table."""
+    is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.text, re.IGNORECASE) is not None
+    return bool(table) and (is_named or call.text.endswith(CUT))
 
 
 def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:

@@ -14,6 +14,8 @@ from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
 from ycsbpy.drivers.places import PLACED_CALLS, note_place
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.statement_groups import group_key
+from ycsbpy.measure.statement_words import name_of
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -40,8 +42,7 @@ MOST_RESULT_BYTES = 256 << 20
 UNMEASURED_S = 3600.0
 """The time limit of a call in a schema or a check."""
 
-_MOST_STATEMENTS = 200
-_LONGEST_TEXT = 300
+_MOST_GROUPS, _MOST_STATEMENTS = 200, 5000
 
 
 class StatementError(AccessError):
@@ -57,19 +58,22 @@ class StatementError(AccessError):
 
 
 class StatementTally(dict[str, Statement]):
-    """The counts of the statements of one kind of operation, by their texts. All beyond the first 200 share one."""
+    """The counts of the statements of one kind of operation, by their texts. All beyond the first 200 share one.
+    For this limit, the same statement on numbered tables counts once."""
 
     def __init__(self) -> None:
         super().__init__()
         self.places: dict[str, set[str]] = {}
         """The lines of the scenario that have sent each text."""
+        self._groups: set[str] = set()
 
     def counts_of(self, text: str) -> Statement:
-        name = safe_data(" ".join(text.split()))
-        if len(name) > _LONGEST_TEXT:
-            name = f"{name[:_LONGEST_TEXT]}…"
-        if name not in self and len(self) >= _MOST_STATEMENTS:
-            name = OTHER_STATEMENTS
+        name = safe_data(name_of(text))
+        if name not in self:
+            if OTHER_STATEMENTS not in self:  # a scenario with ever new texts must not pay for their keys
+                self._groups.add(group_key(name))
+            if len(self._groups) > _MOST_GROUPS or len(self) >= _MOST_STATEMENTS:
+                name = OTHER_STATEMENTS
         counts = self.setdefault(name, Statement())
         if counts.count < PLACED_CALLS:
             note_place(self.places.setdefault(name, set()))

@@ -11,7 +11,7 @@ from ycsbpy.errors import (
     RunError,
 )
 from ycsbpy.measure.problems import Kind, Problem, make_problem
-from ycsbpy.observe.events import with_recovery
+from ycsbpy.observe.events import with_ddl_jobs, with_recovery
 from ycsbpy.report.document import revised
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
@@ -105,6 +105,6 @@ class RunningJob:
             driver=driver,
             warnings=(*self.job.warnings, *self.warnings),
             problems=problems,
-            events=self.events,
+            events=with_ddl_jobs(self.events, phases),
         )
         return revised(document, proofs=tuple(self.proofs))

@@ -14,8 +14,8 @@ class ClusterEvent:
     ``kind`` is ``split``, ``merge``, ``leader`` (a Region has a new leader), ``peer`` (a replica was added or removed),
     ``store`` (PD reports that a store joined, left, or changed its state), ``lost`` and ``back`` (a store does not
     answer the clients, or answers again), ``replicas`` (replicas are missing or complete again), ``pd`` (PD does not
-    answer, or answers again), or ``fault`` (``ycsbpy chaos`` caused it). ``store_id`` and ``region_id`` are 0 if the
-    event concerns several.
+    answer, or answers again), ``ddl`` (a schema change in TiDB runs or has ended), or ``fault`` (``ycsbpy chaos``
+    caused it). ``store_id`` and ``region_id`` are 0 if the event concerns several.
     """
 
     wall_ns: int

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from ycsbpy.measure.known_fields import made_of
 from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 
-__all__ = ["TIDB_STORE", "Counters", "Probe", "RegionCounts", "Setup"]
+__all__ = ["TIDB_STORE", "Counters", "DdlJob", "LowHitRate", "Probe", "RegionCounts", "Setup"]
 
 TIDB_STORE = "store"
 """The setting that is ``tikv`` if a TiDB keeps its records there."""
@@ -63,6 +63,26 @@ class RegionCounts:
 
 
 @dataclass(frozen=True, slots=True)
+class DdlJob:
+    """A schema change in TiDB, and the part of a phase in which it ran. Times are since 1970."""
+
+    name: str
+    from_wall_ns: int
+    until_wall_ns: int
+    has_ended: bool
+
+
+@dataclass(frozen=True, slots=True)
+class LowHitRate:
+    """A statement that often misses TiDB's plan cache. ``reason`` is TiDB's, if it refuses to cache the plan."""
+
+    statement: str
+    executions: int
+    hit_rate: float
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
 class Counters:
     """By how much the counters of ``servers`` servers grew in ``seconds`` around a phase, for all their clients.
 
@@ -72,7 +92,8 @@ class Counters:
     ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
     at the end, as after an election. ``waits`` are the samples of our own sessions, if the database has any.
     ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured. ``record_bytes`` is the size of a
-    built-in workload's records. ``regions`` are known on TiDB, if the user has named its PD.
+    built-in workload's records. ``regions`` are known on TiDB, if the user has named its PD. ``why_uncacheable``
+    has TiDB's reasons by the words of statements; the diagnosis derives ``low_plan_cache`` from these and the growth.
     """
 
     seconds: float = 0.0
@@ -89,6 +110,9 @@ class Counters:
     record_bytes: int = 0
     is_tidb: bool = False
     regions: tuple[RegionCounts, ...] = ()
+    ddl_jobs: tuple[DdlJob, ...] = ()
+    why_uncacheable: Mapping[str, str] = field(default_factory=dict)
+    low_plan_cache: tuple[LowHitRate, ...] = ()
 
     def of(self, name: str) -> float:
         """The growth of a counter; 0 if there is none."""

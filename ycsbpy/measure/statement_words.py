@@ -1,22 +1,40 @@
-"""Recognises a statement in the form that a server has normalised, as TiDB does in its summary."""
+"""The forms in which a statement is recognised: its name in results, and the words that a server's digest keeps."""
 
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 
-__all__ = ["words_of"]
+__all__ = ["CUT", "name_of", "words_of"]
 
+CUT = "…"
+"""It ends the name of a statement that is too long."""
+
+_LONGEST_NAME = 4000
 _TOKEN = re.compile(
-    r"""/\*.*?\*/ | \w*'(?:[^'\\]|\\.)*'? | "(?:[^"\\]|\\.)*"? | \$\d+ | \b\d[\w.]*
-    | \b(?:force|use|ignore)\s+(?:index|key)\s*\([^)]*\) | \b(?:null|true|false)\b
+    r"""`(?P<name>[^`]*)`?
+    | /\*T?!(?:\[[^]]*\]|\d+)?                                         # what follows is code, not a comment
+    | /\*.*?(?:\*/|$) | (?:--\s|\#)[^↵]*
+    | (?:\b[xbn])?'(?:[^'\\]|\\.)*'? | "(?:[^"\\]|\\.)*"? | \$\d+ | \b\d[\w.]* | \b(?:null|true|false)\b
+    | \b_(?:charset|binary|ascii|latin1|gbk|utf8\w*)\b | @[@\w.]* | ->>?
+    | \b(?:force|use|ignore)\s+(?:index|key)\b[^)]*\)? | \bstraight_(?=join\b)
     | (?P<word>[^\W\d]\w*|[<>])""",
     re.VERBOSE | re.IGNORECASE,
 )
-_MOST_CHARACTERS = 400
-"""Long statements are cut in the server and in our figures, at different places."""
+_AROUND_TIMES = ("convert_tz", "interval", "microsecond")
+"""Our driver adds these words to the marks of times."""
 
 
-def words_of(statement: str) -> str:
-    """The keywords and names of a statement in lower case, without its values, comments, hints and punctuation."""
-    words = (token["word"] for token in _TOKEN.finditer(statement))
-    return " ".join(filter(None, words)).lower()[:_MOST_CHARACTERS]
+def name_of(statement: str) -> str:
+    """A statement on one line. ``↵`` shows where a line with a comment has ended."""
+    lines = (f"{line} ↵" if "--" in line or "#" in line else line for line in statement.split("\n"))
+    name = " ".join(" ".join(lines).split()).removesuffix(" ↵")
+    return name if len(name) <= _LONGEST_NAME else name[:_LONGEST_NAME] + CUT
+
+
+@lru_cache(maxsize=8192)
+def words_of(name: str) -> str:
+    """The keywords and names of a statement in lower case, without its values, comments, hints and punctuation. They
+    are the same for our name of a statement, and for the text in TiDB's summary."""
+    words = (token["word"] or token["name"] for token in _TOKEN.finditer(name.lower()))
+    return " ".join(word for word in words if word and word not in _AROUND_TIMES)

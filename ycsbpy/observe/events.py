@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import ClusterError
+from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.mistakes import mistakes_among
 from ycsbpy.measure.progress import Observers
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
-__all__ = ["Changes", "EventLog", "recorded_events", "with_recovery"]
+__all__ = ["Changes", "EventLog", "recorded_events", "with_ddl_jobs", "with_recovery"]
 
 EVERY_S = 1.0
 TIMEOUT_S = 2.0
@@ -58,6 +59,17 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     is_steady = not summary.targets and not has_steps
     recovery = recovery_of(summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady)
     return replace(summary, recovery=recovery)
+
+
+def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
+    """Add the schema changes that the diagnosis has found, unless a worker has added them already."""
+    found = list(events)
+    for counters in filter(None, (counters_of(phase.diagnosis) for phase in phases if phase.diagnosis)):
+        for job in counters.ddl_jobs:
+            found.append(ClusterEvent(job.from_wall_ns, "ddl", f"{job.name} is running"))
+            if job.has_ended:
+                found.append(ClusterEvent(job.until_wall_ns, "ddl", f"{job.name} ended"))
+    return sorted(dict.fromkeys(found), key=lambda event: event.wall_ns)
 
 
 class EventLog(Observers):
@@ -179,7 +191,7 @@ class Changes:
             name = f"store {store.id} at {store.address}"
             if old is None:
                 events.append(ClusterEvent(now_ns, "store", f"{name} joined", store.id))
-            elif old.state != store.state:
+            elif store.has_changed_state(old):
                 text = f"PD reports {name} as {store.state} instead of {old.state}"
                 events.append(ClusterEvent(now_ns, "store", text, store.id))
         gone = [store for store_id, store in before.items() if store_id not in now]

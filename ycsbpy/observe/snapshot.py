@@ -49,16 +49,21 @@ class StoreFacts:
     """Whether this is a TiFlash store. It holds only learners, which do not count as replicas."""
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     """With keys in lower case."""
+    has_sent_heartbeat: bool = True
 
     @property
     def up(self) -> bool:
         """Whether the store is alive and is not being removed."""
         return self.state == "Up"
 
+    def has_changed_state(self, before: StoreFacts) -> bool:
+        """PD reports a new store as Down until its first heartbeat. Coming up is then only a part of joining."""
+        return self.state != before.state and (before.has_sent_heartbeat or not self.up)
+
     def to_json(self) -> dict[str, Any]:
         """The fields that appear in reports and on the dashboard."""
         shape = asdict(self)
-        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"]
+        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["has_sent_heartbeat"]
         return shape
 
 
@@ -196,6 +201,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
         heartbeat_age_s=age,
         tiflash=labels.get("engine", "").startswith("tiflash"),
         labels=labels,
+        has_sent_heartbeat=not str(heartbeat).startswith(("1969", "1970")),  # the time 0, in PD's time zone
     )
 
 

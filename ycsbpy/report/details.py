@@ -11,6 +11,7 @@ from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.sql_throughput import TITLES, throughputs
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
 from ycsbpy.report.call_counts import call_lines, flow_lines
+from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.table_regions import store_lines
 from ycsbpy.report.topics import Topic
 from ycsbpy.report.why import is_too_short
@@ -57,6 +58,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     if layout := layout_text(setup_of(summary)):
         lines.append(("Layout", layout))
     lines += store_lines(summary)
+    lines += plan_cache_lines(summary)
     if client := _client_text(summary):
         lines.append(("Client", client))
     for generator in summary.load_generators:

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
 from ycsbpy.measure.diagnosis import subject_in
+from ycsbpy.measure.statement_groups import grouped
+from ycsbpy.measure.windows import added
 from ycsbpy.wording import duration
 
 if TYPE_CHECKING:
@@ -42,7 +44,9 @@ class Side(NamedTuple):
 
     @property
     def timed(self) -> dict[str, StatementCounts]:
-        return timed_calls(self.calls)
+        """By names that are the same in the reports of earlier releases, which kept only 300 characters."""
+        timed = timed_calls(self.calls).items()
+        return grouped(added({text.replace(" ↵", "")[:300]: each} for text, each in timed), keep_slow=False)
 
     def times_ns(self) -> dict[str, float]:
         """The time of each statement in a mean operation."""

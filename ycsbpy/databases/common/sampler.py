@@ -19,6 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.measure.statement_words import name_of
 from ycsbpy.measure.waits import Activity, Wait, Waits
 
 if TYPE_CHECKING:
@@ -37,6 +38,7 @@ _FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
 _CHEAP_SESSIONS = 64
 """A sample of more sessions costs the server more, so the pauses grow with their number."""
 _MOST_TEXTS = 2000
+_SHOWN_CHARACTERS = 300
 _MOST_PERIODS = 240
 _VALUES = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _SIMILAR = 0.6
@@ -184,7 +186,7 @@ class Sampler:
         statements: Counter[str] = Counter()
         for counts in summary.calls.values():
             statements.update({text: each.sum_ns for text, each in counts.statements.items()})
-        dearest_first = {text: without_values(text) for text, _ in statements.most_common()}
+        dearest_first = {text: without_values(text[:_SHOWN_CHARACTERS]) for text, _ in statements.most_common()}
         waits: dict[tuple[str, str], Wait] = {}
         for (activity, text), hits in self._hits.items():
             statement = _statement_of(text, dearest_first)
@@ -222,7 +224,7 @@ def without_values(text: str) -> str:
 def _statement_of(shown: str, statements: Mapping[str, str]) -> str:
     """The statement for a text that the server has shown; empty if it is none of these. Both may have been cut.
     ``statements`` has the form of each without its values."""
-    text = " ".join(shown.split())
+    text = name_of(shown)
     if text in statements:
         return text
     text, best, longest = without_values(text), "", 0

@@ -22,6 +22,7 @@ A database supplies a function that returns a ``Reading``, with those of these c
 
 On TiDB, S is the statement's ``words_of``, or only its verb, and ``executions:S``, ``read_rows:S`` and
 ``skipped_rows:S`` are known too. ``commits`` and their ``written_keys``, ``inserts`` and ``timestamps`` are only ours.
+Of the ``plan_misses:S`` in its plan cache, some were ``uncacheable:S``; a connection may need up to ``plans:S`` plans.
 
 A database may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so it
 tells these: as counters such as ``running_s``, or with a ``Sampler``.
@@ -61,7 +62,7 @@ Table = Mapping[str, tuple[str, float]]
 Answer = TypeVar("Answer")
 
 _ANSWER_S = 3.0
-_TIMERS_S = 10.0
+_HISTORY_S = 10.0
 _FEWEST_PINGS, _MOST_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
@@ -84,13 +85,14 @@ class Sample(NamedTuple):
     processes: frozenset[int] = frozenset()
 
 
-class Timers(Protocol):
-    """The times of single statements, which cannot simply be subtracted. Both methods may raise ``ClusterError``."""
+class History(Protocol):
+    """What a server records that cannot simply be subtracted, such as the times of single statements. Both
+    methods may raise ``ClusterError``."""
 
     async def begin(self) -> None: ...
 
-    async def growth(self, phase: Summary) -> Mapping[str, float]:
-        """The counters since ``begin``."""
+    async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
+        """Add what has happened since ``begin``. The text is empty, or says why a part is missing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,8 +103,8 @@ class Reading:
     those of ``Counters``; ``requests_per_record`` needs only the operations with more than one.
 
     ``confirm`` is for settings that may not apply to our writes. It gets the setup of a phase and the growth of the
-    counters, and returns the setup that these prove. The ``sampler`` and the ``timers`` of the first reading follow
-    the phase."""
+    counters, and returns the setup that these prove. The ``sampler`` and the ``histories`` of the first reading follow
+    the phase; the key of a history names it in a gap."""
 
     samples: Mapping[str, Sample] = field(default_factory=dict)
     setup: Setup | None = None
@@ -112,7 +114,7 @@ class Reading:
     cache_setting: str = ""
     confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: Sampler | None = None
-    timers: Timers | None = None
+    histories: Mapping[str, History] = field(default_factory=dict)
     is_tidb: bool = False
     silent: str = ""
     """The address of a server whose sample is missing, if the ``gap`` is about that."""
@@ -165,14 +167,14 @@ class ServerWatcher:
         self._read, self._ping = read, ping
         self._round_trip_s = 0.0
         self._first: _TimedReading | None = None
-        self._why_no_times = ""
+        self._why_not_begun: dict[str, str] = {}
 
     async def begin(self, *, reads: bool) -> None:
         if reads:
             self._round_trip_s = await self._fastest_ping_s()
             self._first = await self._read_with_times()
-            if (timers := self._first.reading.timers) is not None:
-                _, self._why_no_times = await self._answer_to(timers.begin(), _TIMERS_S)
+            for topic, history in self._first.reading.histories.items():
+                _, self._why_not_begun[topic] = await self._answer_to(history.begin(), _HISTORY_S)
             if self._first.reading.sampler is not None:
                 self._first.reading.sampler.start()
 
@@ -201,12 +203,12 @@ class ServerWatcher:
             setup = confirm(setup, counters.growth)
         gaps = [last.reading.gap or first.reading.gap, gap]
         growth = _without_foreign_names(counters.growth, summary)
-        if (timers := first.reading.timers) is not None and last.reading.samples:
-            if not self._why_no_times:
-                times, self._why_no_times = await self._answer_to(timers.growth(summary), _TIMERS_S)
-                growth |= times or {}
-            gaps.append(self._why_no_times and f"the times of our statements ({self._why_no_times})")
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
+        for topic, history in first.reading.histories.items() if last.reading.samples else ():
+            if not (why_not := self._why_not_begun[topic]):
+                answer, why_not = await self._answer_to(history.end(summary, counters), _HISTORY_S)
+                counters, why_not = answer or (counters, why_not)
+            gaps.append(why_not and f"{topic} ({why_not})")
         if (sampler := first.reading.sampler) is not None:
             counters = replace(counters, waits=sampler.result(summary))
             gaps.append(sampler.gap if last.reading.samples else "")

@@ -542,12 +542,16 @@ class MysqlDriver(SqlDriver):
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._rows_if_allowed(self._spare, lambda connection: query_texts(connection, sql))
 
+        def strict_query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
+            return self._calls.ask(self._spare, query_texts, sql)
+
         assert isinstance(self.dialect, _Mysql)
         if self.dialect.is_tidb:
             from ycsbpy.databases.tidb.counters import read_tidb
 
             table = self.statements.layout(self._table).name.name
-            return await read_tidb(query, self.dialect.address, table, SampleConnection(self._calls, self._spare))
+            samples = SampleConnection(self._calls, self._spare)
+            return await read_tidb(query, strict_query, self.dialect.address, table, samples)
         reading = await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
         if reading.setup is None:  # it is neither MySQL nor MariaDB
             return reading

@@ -131,7 +131,7 @@ class Channels(Connector[SqlChannel]):
 
     def displaced(self, server: str, count: int, /) -> None:
         """That many prepared statements had to make room for others."""
-        advice = "use fewer different texts: pass values as $1 and $2, not with an f-string"
+        advice = "use fewer different texts: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.prepared_limit is not None:
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
         connection_log().displaced(server, count, advice)

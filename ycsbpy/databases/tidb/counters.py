@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from dataclasses import replace
 from time import monotonic
 from typing import TYPE_CHECKING
 
@@ -12,27 +13,29 @@ from ycsbpy.databases.common.watcher import Reading, Sample, chosen, translated
 from ycsbpy.databases.mysql.counters import show_values
 from ycsbpy.databases.mysql.waits import SESSIONS, look_of
 from ycsbpy.databases.tidb import summary
+from ycsbpy.databases.tidb.ddl_jobs import DdlJobs
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import TIDB_STORE, Setup
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
+    from ycsbpy.databases.common.watcher import History
     from ycsbpy.databases.mysql.counters import Query
     from ycsbpy.databases.sql.sample_connection import SampleConnection
+    from ycsbpy.measure.server_facts import Counters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["read_tidb"]
 
 _SETTINGS = (
     *("tidb_txn_mode", "tidb_enable_async_commit", "tidb_enable_1pc", "tidb_enable_prepared_plan_cache"),
-    *("tidb_replica_read", "transaction_isolation"),
+    *("tidb_session_plan_cache_size", "tidb_replica_read", "transaction_isolation"),
 )
-_QUOTAS = (
-    "SELECT 1 FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
-    "AND table_name = 'STATEMENTS_SUMMARY' AND column_name = 'AVG_QUEUED_RC_TIME'"
+_COLUMNS = (
+    "SELECT LOWER(column_name) FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
+    "AND table_name = 'STATEMENTS_SUMMARY'"
 )
+_NEARLY_ALL = 0.9
 _BEFORE_PHASE_S = 5.0
 _MOST_PLANS = 20
 _PAUSE_S, _LONGEST_PAUSE_S = 0.5, 2.0
@@ -41,8 +44,11 @@ _LOCK_WAITS = "SELECT trx_id, current_holding_trx_id FROM information_schema.dat
 _TRANSACTIONS = "SELECT id, session_id FROM information_schema.cluster_tidb_trx ORDER BY id"
 
 
-async def read_tidb(query: Query, address: str, table: str, connection: SampleConnection) -> Reading:
-    """The sample has no identity, because all nodes behind an address serve the same records."""
+async def read_tidb(
+    query: Query, strict_query: Query, address: str, table: str, connection: SampleConnection
+) -> Reading:
+    """The sample has no identity, because all nodes behind an address serve the same records. ``strict_query`` raises
+    ``ClusterError`` if the server refuses a query."""
     status = await show_values(query, "GLOBAL STATUS", ["Uptime"])
     settings = chosen(_SETTINGS, await show_values(query, "VARIABLES", _SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
@@ -51,8 +57,11 @@ async def read_tidb(query: Query, address: str, table: str, connection: SampleCo
     store = settings.get(TIDB_STORE)  # TiKV always syncs; the other stores are inside of TiDB's process
     setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
     sample = Sample(translated({"Uptime": ("uptime_s", 1)}, status))
-    timers = _StatementTimers(query, table.lower())
-    return Reading({address: sample}, setup, sampler=_lock_sampler(connection), timers=timers, is_tidb=True)
+    histories: dict[str, History] = {
+        "the times of our statements": _StatementTimers(strict_query, table.lower()),
+        "schema changes": DdlJobs(strict_query, table.lower()),
+    }
+    return Reading({address: sample}, setup, sampler=_lock_sampler(connection), histories=histories, is_tidb=True)
 
 
 class _StatementTimers:
@@ -62,26 +71,43 @@ class _StatementTimers:
         self._query, self._table = query, table
         self._first: dict[str, summary.Row] = {}
         self._began_s = 0.0
-        self._has_quotas = False
+        self._columns: set[str] = set()
 
     async def begin(self) -> None:
-        self._has_quotas = bool(await self._query(_QUOTAS))
+        self._columns = {name for (name,) in await self._query(_COLUMNS)}
         self._began_s = monotonic()
         self._first = await self._rows(10 * _BEFORE_PHASE_S)  # all half hours that the last reading may have
 
-    async def growth(self, phase: Summary) -> Mapping[str, float]:
-        rows = summary.grown(self._first, await self._rows(monotonic() - self._began_s + _BEFORE_PHASE_S))
+    async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
+        seconds = monotonic() - self._began_s + _BEFORE_PHASE_S
+        rows = summary.grown(self._first, await self._rows(seconds))
         scans = sorted(filter(summary.reads_many, rows), key=lambda row: -row.sums["ns"])[:_MOST_PLANS]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
-        answer = await self._query(summary.PLANS.format(digests=digests)) if digests else ()
+        answer = await self._query(summary.plans_query(seconds, digests)) if digests else ()
         plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in answer}
         statements = {text for counts in phase.calls.values() for text in counts.statements}
-        if counters := summary.counters_of(rows, statements, self._table, plans):
-            return counters
-        raise ClusterError("TiDB's summary has none of them; see tidb_enable_stmt_summary")
+        growth = summary.counters_of(rows, statements, self._table, plans)
+        if not growth:
+            return counters, "TiDB's summary has none of them; see tidb_enable_stmt_summary"
+        reasons = summary.why_uncacheable(rows, statements, self._table)
+        counters = replace(counters, growth={**counters.growth, **growth}, why_uncacheable=reasons)
+        return counters, _missing_executions(phase, counters)
 
     async def _rows(self, seconds: float) -> dict[str, summary.Row]:
-        return summary.rows_of(await self._query(summary.query(seconds, has_quotas=self._has_quotas)))
+        return summary.rows_of(await self._query(summary.query(seconds, self._columns)))
+
+
+def _missing_executions(phase: Summary, counters: Counters) -> str:
+    """Says so if the summary has lost a part of the phase, by an eviction, a restart or the limit of its history."""
+    sent = phase.accounting.ok
+    if phase.calls:
+        statements = (each for counts in phase.calls.values() for each in counts.statements.values())
+        sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
+    found = sum(counters.by_name("executions").values())
+    if found >= _NEARLY_ALL * sent:
+        return ""
+    settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"
+    return f"TiDB's summary has only {found / sent:.0%} of their executions; see {settings}"
 
 
 def _lock_sampler(connection: SampleConnection) -> Sampler:

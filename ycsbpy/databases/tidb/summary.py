@@ -12,16 +12,27 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.settings import KEY
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.statement_words import CUT, words_of
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-__all__ = ["PLANS", "Row", "counters_of", "grown", "query", "reads_many", "rows_of", "scanned_table"]
+__all__ = [
+    "Row",
+    "counters_of",
+    "grown",
+    "plans_query",
+    "query",
+    "reads_many",
+    "rows_of",
+    "scanned_table",
+    "why_uncacheable",
+]
 
 _MEANS = {
     "reading_ns": "avg_process_time + avg_wait_time",
@@ -30,7 +41,7 @@ _MEANS = {
     "backoff_ns": "avg_backoff_time",
     "commit_backoff_ns": "avg_commit_backoff_time",
     "resolving_ns": "avg_resolve_lock_time",
-    "quota_ns": "{quota}",
+    "quota_ns": "avg_queued_rc_time",
     "read_rows": "avg_processed_keys",
     "versions": "avg_total_keys",
     "changed_rows": "avg_affected_rows",
@@ -38,8 +49,17 @@ _MEANS = {
     "conflicts": "avg_txn_retry",
 }
 _SUMS = {"executions": "exec_count", "errors": "sum_errors", "ns": "sum_latency", "retry_ns": "sum_exec_retry_time"}
-_SOURCE = "information_schema.cluster_statements_summary_history"
-PLANS = f"SELECT digest, plan_digest, plan FROM {_SOURCE} WHERE digest IN ({{digests}})"  # noqa: S608  no input
+_OF_PLAN_CACHE = {"plan_misses": "exec_count - plan_cache_hits", "uncacheable": "plan_cache_unqualified"}
+_REASON = "plan_cache_unqualified_last_reason"
+_NOT_IN_OLD_VERSIONS = ("avg_queued_rc_time", "plan_cache_unqualified", _REASON)
+_RECENT = (
+    "FROM information_schema.cluster_statements_summary_history "
+    "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
+)
+"""Without the upper bound, a persistent summary returns only one hour."""
+_CUT_BY_TIDB = re.compile(r"\(len:\d+\)$")
+_LENGTHS_OF_LISTS = 16
+"""``IN`` lists of all lengths share a digest, but each length has a plan of its own."""
 
 _MANY_ROWS = 200
 _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
@@ -52,7 +72,8 @@ _LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class Row(NamedTuple):
-    """The executions of one statement with one plan. ``sums`` has the names of ``_SUMS`` and ``_MEANS``."""
+    """The executions of one statement with one plan. ``sums`` has the names of ``_SUMS``, ``_MEANS`` and
+    ``_OF_PLAN_CACHE``."""
 
     digest: str
     plan_digest: str
@@ -60,6 +81,7 @@ class Row(NamedTuple):
     tables: str
     is_in_our_database: bool
     backoffs: str
+    why_uncacheable: str
     sums: Counter[str]
 
     @property
@@ -68,27 +90,31 @@ class Row(NamedTuple):
 
     @property
     def is_on_records(self) -> bool:
-        return self.verb in ("select", *_WRITING) and not _NO_RECORDS.search(self.tables)
+        return self.verb in ("select", "with", *_WRITING) and not _NO_RECORDS.search(self.tables)
 
 
-def query(seconds: float, *, has_quotas: bool) -> str:
-    """Asks for the half hours that reach into the last seconds. Old versions have no resource groups."""
-    means = ", ".join(_MEANS.values()).format(quota="avg_queued_rc_time" if has_quotas else "0")
+def query(seconds: float, columns: Collection[str]) -> str:
+    """Asks for the half hours that reach into the last seconds. ``columns`` are those that this version has."""
+    wanted = (*_SUMS.values(), *_MEANS.values(), *_OF_PLAN_CACHE.values(), _REASON)
+    cells = ("NULL" if name in _NOT_IN_OLD_VERSIONS and name not in columns else name for name in wanted)
     return (
-        "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "  # noqa: S608
-        "digest, plan_digest, LEFT(digest_text, 2000), table_names, schema_name <=> LOWER(DATABASE()), "
-        f"backoff_types, {', '.join(_SUMS.values())}, {means} FROM {_SOURCE} "
-        f"WHERE digest <> '' AND summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND"
+        "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "
+        "digest, plan_digest, LEFT(digest_text, 12000), table_names, schema_name <=> LOWER(DATABASE()), "
+        f"backoff_types, {', '.join(cells)} {_RECENT.format(seconds=seconds)} AND digest <> ''"
     )
+
+
+def plans_query(seconds: float, digests: str) -> str:
+    return f"SELECT digest, plan_digest, plan {_RECENT.format(seconds=seconds)} AND digest IN ({digests})"
 
 
 def rows_of(answer: Iterable[Sequence[Any]]) -> dict[str, Row]:
     """The answer to ``query``, by a key that is new if TiDB has evicted a statement, or has restarted."""
     rows: dict[str, Row] = {}
-    for key, digest, plan, text, tables, is_ours, backoffs, *cells in answer:
-        sums = dict(zip((*_SUMS, *_MEANS), (float(cell or 0) for cell in cells), strict=True))
+    for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in answer:
+        sums = dict(zip((*_SUMS, *_MEANS, *_OF_PLAN_CACHE), (float(cell or 0) for cell in cells), strict=True))
         sums |= {name: sums[name] * sums["executions"] for name in _MEANS}
-        empty = Row(digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", Counter())
+        empty = Row(digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter())
         rows.setdefault(key, empty).sums.update(sums)  # a commit has a row for each statement that came before it
     return rows
 
@@ -122,11 +148,13 @@ def counters_of(
         if row.is_on_records:
             counters["requests"] += row.sums["executions"]
             counters["writes"] += row.sums["executions"] * (row.verb in _WRITING)
-    ours = _with_subjects([row for row in rows if row.is_in_our_database], statements, table)
+    ours = _with_subjects(rows, statements, table)
     if not ours:
         return {}
     for subject, row in ours:
         _add_counts(counters, subject, row, scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables))
+    for subject, text in {(subject, row.text) for subject, row in ours if row.is_on_records}:
+        counters[f"plans:{subject}"] += _LENGTHS_OF_LISTS if re.search(r" in [( ]+\.\.\.", text) else 1
     commit_ns = sum(row.sums["writing_ns"] + row.sums["timestamp_ns"] for _, row in ours) / (counters["commits"] or 1)
     for subject, row in ours:
         for activity, ns in _times_of(row, commit_ns if counters["commits"] >= _FEWEST_COMMITS else None).items():
@@ -137,14 +165,21 @@ def counters_of(
     return {name: round(value, 6) for name, value in counters.items() if value} | {"serialization_failures": lost}
 
 
+def why_uncacheable(rows: Sequence[Row], statements: Collection[str], table: str) -> dict[str, str]:
+    """TiDB's reasons not to cache the plans of our statements. A reason may quote a value, which is left out."""
+    ours = [(subject, row) for subject, row in _with_subjects(rows, statements, table) if row.sums["uncacheable"]]
+    return {subject: printable(re.sub(r"^'.*'", "a value", row.why_uncacheable)) for subject, row in ours}
+
+
 def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str) -> list[tuple[str, Row]]:
     """Our rows, each with the words by which the diagnosis finds its calls. No words of other programs are kept."""
     known = set(map(words_of, statements))
-    ours = []
+    cut = {words_of(text) for text in statements if text.endswith(CUT)}
+    rows, ours = [row for row in rows if row.is_in_our_database], []
     for row in rows:
-        words = words_of(row.text)
+        words = _our_words(row.text, known, cut)
         if row.verb in _BEGINNING:
-            ours += [("begin", row)] * ("commit" in known)
+            ours += [("begin", row)] * ("commit" in known or "rollback" in known)
         elif words in known:
             ours.append((words, row))
         elif row.is_on_records and (OTHER_STATEMENTS in statements if statements else _is_of_driver(row, table)):
@@ -152,6 +187,16 @@ def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str)
     if not statements and any(row.text.endswith("for update") for _, row in ours):
         ours += [(row.verb, row) for row in rows if row.verb in ("begin", "commit")]
     return ours
+
+
+def _our_words(text: str, known: Collection[str], cut: Collection[str]) -> str:
+    """The words of a text in the summary. If it or our statement was cut, those of our only statement that fits. The
+    last word before a cut may be incomplete."""
+    words = words_of(_CUT_BY_TIDB.sub("", text))
+    fitting = {ours for ours in cut if " " in ours and words.startswith(ours.rpartition(" ")[0])}
+    if _CUT_BY_TIDB.search(text):
+        fitting |= {ours for ours in known if ours.startswith(words.rpartition(" ")[0])}
+    return fitting.pop() if len(fitting) == 1 and words not in known else words
 
 
 def _is_of_driver(row: Row, table: str) -> bool:
@@ -164,6 +209,8 @@ def _add_counts(counters: defaultdict[str, float], subject: str, row: Row, scann
     counters["changed_rows"] += sums["changed_rows"]
     counters["conflicts"] += sums["conflicts"]
     counters["inserts"] += sums["executions"] * (row.verb in ("insert", "replace"))
+    for name in _OF_PLAN_CACHE if row.is_on_records else ():
+        counters[f"{name}:{subject}"] += sums[name]
     if sums["writing_ns"]:
         counters["commits"] += sums["executions"]
         counters["written_keys"] += sums["written_keys"]

@@ -23,7 +23,7 @@ __all__ = ["IMPORTANT", "time_figure"]
 _RANKS = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MOST_VALUES = 100_000
 """The most values in a figure. With more, several windows become one, so that a page stays below 1 MB."""
-IMPORTANT = {"store", "lost", "back", "replicas", "fault"}
+IMPORTANT = {"store", "lost", "back", "replicas", "fault", "ddl"}
 """The kinds of events that are labelled, because they explain most of what a reader sees."""
 _MOST_DOTS = 12
 _ENOUGH_FOR_P999 = 1000

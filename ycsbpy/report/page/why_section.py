@@ -14,6 +14,7 @@ from ycsbpy.measure.store_facts import overview
 from ycsbpy.measure.waits import NAMES
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.page.parts import table
+from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.why import shown_findings, shown_gap, where_time_went
 from ycsbpy.wording import clock, counted, duration, per_second
 
@@ -44,6 +45,7 @@ def why_section(summary: Summary) -> str:
         lead.statement and f'<p class="statement"><code>{escape(lead.statement)}</code></p>',
         lead.after and f"<p>{escape(lead.after)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
+        *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in plan_cache_lines(summary)),
         (gap := shown_gap(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
         *(_bar(each) for each in bars.values() if _has_several_parts(each)),
         _waits_figure(summary, diagnosis),

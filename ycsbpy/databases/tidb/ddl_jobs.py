@@ -1,0 +1,55 @@
+"""Finds the schema changes that TiDB has run during a phase. A user sees the jobs on tables that the user may use."""
+
+from __future__ import annotations
+
+import re
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.catalog import NOTES
+from ycsbpy.measure.server_facts import DdlJob
+from ycsbpy.measure.statement_words import words_of
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.mysql.counters import Query
+    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["DdlJobs"]
+
+_JOBS = """SELECT job_id, job_type, state, LOWER(table_name), LOWER(db_name) = LOWER(DATABASE()),
+TIMESTAMPDIFF(MICROSECOND, create_time, NOW(6)), TIMESTAMPDIFF(MICROSECOND, end_time, NOW(6))
+FROM information_schema.ddl_jobs LIMIT 100"""
+"""Running jobs come first, and then the newest ones. With a condition, TiDB would read its whole history."""
+_DDL = re.compile(r"(alter|create|drop|rename|truncate) ")
+_LEAST_SHARE = 0.1
+"""A job on another table matters only if it runs for this share of the phase."""
+
+
+class DdlJobs:
+    def __init__(self, query: Query, table: str) -> None:
+        self._query, self._table = query, table
+        self._ended_before: set[int] = set()
+
+    async def begin(self) -> None:
+        """The times of jobs come from PD's clock, so they alone could put our own CREATE TABLE into the phase."""
+        self._ended_before = {number for number, *_, ended_us in await self._query(_JOBS) if ended_us is not None}
+
+    async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
+        statements = [words_of(text) for counts in phase.calls.values() for text in counts.statements]
+        ours = {self._table, *" ".join(statements).split()}
+        changed_by_us = {NOTES, *" ".join(filter(_DDL.match, statements)).split()}
+        now_ns, end_ns = time.time_ns(), phase.started_wall_ns + phase.elapsed_ns
+        jobs: dict[int, DdlJob] = {}  # the parts of a job have further rows
+        for number, kind, state, table, is_our_database, began_us, ended_us in await self._query(_JOBS):
+            if number in self._ended_before or table in changed_by_us or state == "paused":
+                continue
+            began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
+            ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))
+            is_ours = is_our_database and table in ours
+            if ended_ns - began_ns > (0 if is_ours else _LEAST_SHARE * phase.elapsed_ns):
+                name = printable(f"DDL job {number} ({kind} on {table if is_ours else 'another table'})")
+                jobs.setdefault(number, DdlJob(name, began_ns, ended_ns, has_ended=ended_ns < end_ns))
+        return replace(counters, ddl_jobs=tuple(jobs.values())), ""

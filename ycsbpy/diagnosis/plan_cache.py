@@ -1,0 +1,45 @@
+"""Finds the statements for which TiDB's plan cache has a low hit rate.
+
+Each connection has its own cache, and must plan a statement at its first use. These misses do not count against it, so
+a short run or one with many clients raises no false alarm.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.server_facts import LowHitRate
+from ycsbpy.measure.statement_groups import groups_of
+from ycsbpy.measure.statement_words import words_of
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["low_hit_rates"]
+
+_FEWEST_MISSES, _LEAST_SHARE = 30, 0.1
+_PLANNED_AGAIN = 2
+"""New statistics, as they follow a load, make each connection plan a statement once more."""
+
+
+def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...]:
+    """The statements with many needless misses, the one with the most misses first."""
+    if summary.phase == "load" or not counters.is_tidb:
+        return ()
+    statements = {text: each for counts in summary.calls.values() for text, each in counts.statements.items()}
+    groups = groups_of(statements, keep_slow=False)
+    names = {frozenset(map(words_of, texts)): name for name, texts in groups.items()}
+    if not names:  # the statements of a built-in workload are known only by their verbs
+        names = {frozenset([verb]): verb.upper() for verb in counters.by_name("executions")}
+    found = []
+    for subjects, name in names.items():
+        executions, misses, uncacheable, plans = (
+            sum(counters.of(f"{counter}:{words}") for words in subjects)
+            for counter in ("executions", "plan_misses", "uncacheable", "plans")
+        )
+        needless = max(uncacheable, misses - _PLANNED_AGAIN * plans * summary.clients)
+        if needless >= max(_FEWEST_MISSES, _LEAST_SHARE * executions):
+            reasons = [counters.why_uncacheable.get(words, "") for words in subjects if uncacheable >= needless / 2]
+            found.append(LowHitRate(name, round(executions), round(1 - misses / executions, 4), max(["", *reasons])))
+    return tuple(sorted(found, key=lambda low: (low.hit_rate - 1) * low.executions))

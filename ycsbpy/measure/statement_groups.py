@@ -1,0 +1,74 @@
+"""Groups the statements that differ only in the numbers of their tables, such as ``sbtest1`` to ``sbtest32``.
+
+Results store each statement by itself. Pages, comparisons and the diagnosis add up a group under a name with
+``sbtest*``.
+"""
+
+from __future__ import annotations
+
+import re
+from statistics import median
+from string import digits
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.call_counts import StatementCounts
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+__all__ = ["group_key", "grouped", "groups_of", "numbered_like"]
+
+_TABLE = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
+_WORD = re.compile(r"\b([^\W\d]\w*)")
+_FEWEST_TABLES = 3
+_SLOWER, _LARGE_SHARE = 3, 0.25
+
+
+def numbered_like(table: str) -> str:
+    """How the name of a group refers to a table."""
+    return f"{table.rstrip(digits)}*"
+
+
+def group_key(text: str) -> str:
+    """A text that is the same for all statements of a group."""
+    tables = set(_WORD.findall(" ".join(_TABLE.findall(text))))
+    return _WORD.sub(lambda word: numbered_like(word[0]) if word[0] in tables else word[0], text)
+
+
+def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
+    """The statements of each group, by its name. With ``keep_slow``, a statement that is much slower on one table stays
+    by itself, because that table may lack an index."""
+    by_key: dict[str, list[str]] = {}
+    for text in statements:
+        by_key.setdefault(group_key(text), []).append(text)
+    groups = {}
+    for texts in by_key.values():
+        slow = _much_slower({text: statements[text] for text in texts}) if keep_slow else []
+        alike = [text for text in texts if text not in slow]
+        if len(alike) >= _FEWEST_TABLES:
+            groups |= {_common_name(alike): alike} | {text: [text] for text in slow}
+        else:
+            groups |= {text: [text] for text in texts}
+    return groups
+
+
+def grouped(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, StatementCounts]:
+    """The sums of ``groups_of``."""
+    groups = groups_of(statements, keep_slow=keep_slow)
+    return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
+
+
+def _much_slower(group: Mapping[str, StatementCounts]) -> list[str]:
+    """The longest execution of a statement does not count, because a stall can hit any table."""
+    usual_ns = median(each.sum_ns / max(1, each.count) for each in group.values())
+    large_ns = _LARGE_SHARE * sum(each.sum_ns for each in group.values())
+    return [
+        text
+        for text, each in group.items()
+        if each.sum_ns - each.max_ns > max(_SLOWER * usual_ns * each.count, large_ns)
+    ]
+
+
+def _common_name(texts: Sequence[str]) -> str:
+    pieces = zip(*map(_WORD.split, texts), strict=True)
+    return "".join(forms[0] if len(set(forms)) == 1 else numbered_like(forms[0]) for forms in pieces)

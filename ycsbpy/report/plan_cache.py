@@ -1,0 +1,29 @@
+"""Says which statement misses TiDB's plan cache most often, and what helps."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["plan_cache_lines"]
+
+
+def plan_cache_lines(summary: Summary) -> list[tuple[str, str]]:
+    """One pair of a title and a sentence, or none if no hit rate is low."""
+    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    if counters is None or not counters.low_plan_cache:
+        return []
+    worst, *others = counters.low_plan_cache
+    text = f'{worst.hit_rate:.0%} hits in {worst.executions:,} executions of "{printable(worst.statement, 120)}"'
+    if others:
+        text += f", and a low hit rate for {counted(len(others), 'more statement')}"
+    hint = "If the cache is too small for all statements, raise it: -p mysql.session.tidb_session_plan_cache_size=1000"
+    if worst.reason:
+        hint = f"TiDB does not cache its plan: {worst.reason}"
+    return [("Plan cache", f"{text}. {hint}")]
