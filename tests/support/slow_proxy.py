@@ -10,14 +10,14 @@ from collections import defaultdict
 class Proxy:
     """A context manager. ``delay_s`` is added to each piece of a reply, and ``delays_s`` has how long that took."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, *, own_port: int = 0) -> None:
         self.delay_s = 0.0
         self.requests: dict[socket.socket, bytearray] = defaultdict(bytearray)
         """All that each client has sent."""
         self.delays_s: list[float] = []
         self._marker, self._garbage = b"", b""
         self._server_port = port
-        self._listener = socket.create_server(("127.0.0.1", 0), backlog=128)
+        self._listener = socket.create_server(("127.0.0.1", own_port), backlog=128)
         self.port = self._listener.getsockname()[1]
         self._sockets = []
         self._threads = []

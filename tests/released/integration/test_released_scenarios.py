@@ -4,13 +4,19 @@ import json
 import re
 import subprocess
 import uuid
+from contextlib import ExitStack
+from urllib.parse import urlsplit
 
 import pytest
 from click.testing import CliRunner
+from processes import until
 from releases import give_tpcb_new_parameters, unpacked
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, output_of
+from slow_proxy import Proxy
 
+from ycsbpy import read_document
 from ycsbpy.cli.app import app
+from ycsbpy.cluster.ports import is_free
 
 on_sql = pytest.mark.parametrize("kind", [PostgreSQL, MariaDB], ids=lambda kind: kind.name)
 
@@ -29,18 +35,26 @@ class SqlDatabase:
         return output_of("psql", place, "--no-psqlrc", "--quiet", "--no-align", "-t", "-c", statements).strip()
 
     def restore(self, dump):
+        """A restore gives the objects new numbers, so their identities in the notes are replaced."""
         self.sql(dump)
-        if self.server.database == "pg":  # the note has each table's number, which a restore changes
-            for table, number in re.findall(r'"(\w+)": "(\d+)"', "".join(re.findall(r'"tables": \{.*?\}', dump))):
-                old, new = (f'"{table}": "{one}"' for one in (number, self.sql(f"SELECT '{table}'::regclass::oid")))
-                self.sql(f"UPDATE ycsbpy_notes SET note = replace(note, '{old}', '{new}')")
-        for mark, signs in re.findall(r"(\(ycsbpy \w+\))(/\d+/\d+)", dump):  # on MariaDB, also its time of creation
-            new = self.sql(
-                "SELECT CONCAT('/', table_id, '/', UNIX_TIMESTAMP(create_time)) FROM information_schema.tables "
-                "JOIN information_schema.innodb_sys_tables ON name = CONCAT(table_schema, '/', table_name) "
-                f"WHERE table_schema = '{self.name}' AND table_comment = '{mark}'"
-            )
-            self.sql(f"UPDATE ycsbpy_notes SET note = replace(note, '{mark}{signs}', '{mark}{new}')")
+        for text in self.sql("SELECT note FROM ycsbpy_notes WHERE name = 'created'").splitlines():
+            note = json.loads(text)
+            for table, identity in note["tables"].items():
+                note["tables"][table] = self.identity_now("table", table, identity)
+            for each in note.get("objects", ()):
+                each["identity"] = self.identity_now(each["kind"], each["name"], each["identity"])
+            self.sql(f"UPDATE ycsbpy_notes SET note = '{json.dumps(note)}' WHERE note = '{text}'")
+
+    def identity_now(self, kind, name, identity):
+        if self.server.database == "pg":
+            catalog = "regproc" if kind == "function" else "regclass"
+            return re.sub(r"^\d+", self.sql(f"SELECT '{name}'::{catalog}::oid"), identity)
+        number_and_time = self.sql(
+            "SELECT CONCAT('/', table_id, '/', UNIX_TIMESTAMP(create_time)) FROM information_schema.tables "
+            "JOIN information_schema.innodb_sys_tables ON name = CONCAT(table_schema, '/', table_name) "
+            f"WHERE table_schema = '{self.name}' AND table_name = '{name}'"
+        )
+        return re.sub(r"/\d+/\d+$", number_and_time, identity)
 
     def assert_is_empty(self):
         schema = "public" if self.server.database == "pg" else self.name
@@ -60,19 +74,25 @@ def later_files(tmp_path_factory):
 
 
 @pytest.fixture
+def files_0_6(tmp_path):
+    return unpacked("c8ebf5db", "servers", tmp_path)
+
+
+@pytest.fixture
 def restored(shared_servers, kind, files, monkeypatch):
-    """A function that restores a dump, and returns its database."""
+    """A function that restores a dump, and returns its database. Some stored data need that to have its old name."""
     monkeypatch.setattr("ycsbpy.tables.users.SILENT_S", 0.5)  # the wait for a killed command
     server = shared_servers.of(kind)
-    database = SqlDatabase(server, f"released_{uuid.uuid4().hex}")
-    server.sql(f"CREATE DATABASE {database.name}")
 
-    def restore(name, folder=files):
+    def restore(name, folder=files, database_name=""):
+        database = SqlDatabase(server, database_name or f"released_{uuid.uuid4().hex}")
+        server.sql(f"CREATE DATABASE {database.name}")
+        cleanup.callback(server.sql, f"DROP DATABASE {database.name}")
         database.restore((folder / f"{server.name}.{name}.dump").read_text())
         return database
 
-    yield restore
-    server.sql(f"DROP DATABASE {database.name}")
+    with ExitStack() as cleanup:
+        yield restore
 
 
 def command(address, words, exit_code=0):
@@ -177,6 +197,64 @@ def test_a_killed_load_in_steps_is_resumed(restored, later_files, name):
     database.sql("INSERT INTO purchase VALUES (99, 99, 1)")  # the foreign key refuses this
     run_verify_and_drop(database.address, shop, "8 customers have paid 360")
     database.assert_is_empty()
+
+
+@on_sql
+@pytest.mark.parametrize(("model", "verdict"), [("oltp", "all 40 rows"), ("tpcc", "hold")])
+def test_a_model_of_0_6(restored, files_0_6, model, verdict):
+    database = restored(model, files_0_6)
+    baseline = files_0_6 / f"{database.server.name}.{model}.json"
+    assert "p99" in command(database.address, f"run -P {model} -p operationcount=5 --threads 1 --baseline {baseline}")
+    run_verify_and_drop(database.address, model, verdict)
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_load_that_0_6_has_left_in_its_second_table_is_resumed(restored, files_0_6):
+    database = restored("oltp-half", files_0_6)
+    command(database.address, "load -P oltp --resume")
+    rows = database.sql("SELECT id, k, c, pad FROM oltp_rows2 ORDER BY id")
+    assert rows == (files_0_6 / f"{database.server.name}.oltp-resumed.rows").read_text()
+    run_verify_and_drop(database.address, "oltp", "all 40 rows")
+    database.assert_is_empty()
+
+
+def continue_sweep(database, folder, exit_code=0):
+    """The address is among the settings of a sweep, so a proxy listens on the port that the release had."""
+    first = (folder / "threadcount=1.1.json").read_bytes()
+    _, url, *flags = json.loads(first)["environment"]["arguments"]
+    port = urlsplit(url).port
+    assert until(lambda: is_free("127.0.0.1", port), 120)
+    with Proxy(database.server.port, own_port=port):
+        output = command(url, f"sweep {' '.join(flags[: flags.index('--out')])} --out {folder}", exit_code)
+    assert (folder / "threadcount=1.1.json").read_bytes() == first
+    return output
+
+
+@on_sql
+def test_a_killed_sweep_of_0_6_is_continued_and_drops_its_tables(restored, files_0_6):
+    database = restored("oltp-sweep", files_0_6, "released_oltp_sweep")
+    folder = files_0_6 / f"{database.server.name}.oltp.sweep"
+    continue_sweep(database, folder)
+    assert read_document(str(folder / "threadcount=2.1.json")).phases[0].accounting.ok == 10
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_killed_sweep_of_a_model_that_now_sends_other_work_is_refused_and_dropped(restored, files_0_6):
+    database = restored("tpcc-sweep", files_0_6, "released_tpcc_sweep")
+    refusal = continue_sweep(database, files_0_6 / f"{database.server.name}.tpcc.sweep", exit_code=2)
+    [table] = re.findall(r"--table (sweep_\w+)", refusal)
+    command(database.address, f"drop -P tpcc --table {table} --yes")
+    database.assert_is_empty()
+
+
+@on_sql
+def test_the_objects_that_0_6_has_listed_are_dropped(restored, files_0_6):
+    database = restored("depot", files_0_6, "released_depot")
+    run_verify_and_drop(database.address, files_0_6 / "depot.py", "30 pieces")
+    database.assert_is_empty()
+    database.sql("CREATE SEQUENCE ticket; CREATE FUNCTION doubled(n int) RETURNS int RETURN n")  # the names are free
 
 
 @on_sql
