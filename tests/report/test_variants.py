@@ -274,7 +274,7 @@ def test_the_terminal_names_servers_as_the_page_does() -> None:
     assert "://" not in str(found)
     assert "postgres://a/x" in found.to_csv()
     alike = swept(on_server(1, "redis://a", "Redis 8", None), on_server(3, "redis://b", "Redis 8", None))
-    assert "Best rate: database=redis://b" in str(alike)
+    assert "Best rate: b (" in str(alike)
 
 
 def test_servers_that_are_alike_are_not_named() -> None:

@@ -49,7 +49,7 @@ _PAGES = {
     "safety.md": "check_overridden mixed_data disk_almost_full",
     "scenarios.md#checks": "check_failed not_proven",
     "scenarios.md#when-python-is-the-limit": "delayed_by_python",
-    "sweep.md#the-result": "failed unfinished limited_by_the_client",
+    "sweep.md#the-result": "failed unfinished limited_by_the_client same_work",
     "tables.md#caches": "no_description notes_evicted keys_evicted",
     "tables.md#long-loads": "load_incomplete load_unfinished load_not_checked records_lost",
     "tables.md#records-that-runs-add-and-delete": "records_in_doubt table_emptied",

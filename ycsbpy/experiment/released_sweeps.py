@@ -22,7 +22,7 @@ _BATCH_SIZES_IN_0_5 = {"scenario tpcb": "10000"}
 
 def released_checksums(plan: Plan, case: Case) -> list[str]:
     """The checksums that releases have computed for a variant, the latest first."""
-    return [_as_in_0_5(plan, case), _as_in_0_4(plan, case), _as_in_b6362a7(plan, case)]
+    return [_as_in_0_6(plan, case), _as_in_0_5(plan, case), _as_in_0_4(plan, case), _as_in_b6362a7(plan, case)]
 
 
 def default_folder(plan: Plan) -> Path:
@@ -31,6 +31,13 @@ def default_folder(plan: Plan) -> Path:
     of_releases = zip(*(released_checksums(plan, case) for case in plan.cases), strict=True)
     released = (Path(f"sweep-{checksum(*checksums)}") for checksums in of_releases)
     return own if own.exists() else next((folder for folder in released if folder.is_dir()), own)
+
+
+def _as_in_0_6(plan: Plan, case: Case) -> str:
+    """Some models sent other statements. The result of the sweep warns of that."""
+    if case.identity is None or not case.identity.checksum_in_0_6:
+        return plan.checksum(case)
+    return plan.checksum_with(case, case.settings, case.identity.checksum_in_0_6)
 
 
 def _as_in_0_5(plan: Plan, case: Case) -> str:

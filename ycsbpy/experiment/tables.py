@@ -20,7 +20,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
-from ycsbpy.scenario.model_identity import CHECKSUM
+from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
 from ycsbpy.tables.description import Description, is_explicit
 from ycsbpy.tables.which_life import life_of
 from ycsbpy.workload.core import CoreWorkload
@@ -87,7 +87,7 @@ class Tables:
         if _own_tables(config) and not case.job.workload.needs_load:  # they are an application's
             return config
         database, key = case.database, self.key[case]
-        grows = not _KEEP_THE_SIZE.issuperset(case.job.workload.operation_names(Phase.RUN))
+        grows = _may_change_size(case)
         spoils = self._options.reload == "always" or (grows and self._options.reload == "changed")
         config, fits = await asyncio.to_thread(self._like_users_table, database, config)
         if fits and (_own_tables(config) or not (spoils or grows)):  # a scenario's own tables can exist only once
@@ -209,6 +209,14 @@ class Tables:
 
     def _at(self, config: Config, table: OwnTable) -> Config:
         return with_default_table(config, self._state.table_name(table), _SWEEP)
+
+
+def _may_change_size(case: Case) -> bool:
+    """Whether a run may add or remove records. Nothing tells what a user's scenario does."""
+    operations = set(case.job.workload.operation_names(Phase.RUN))
+    if case.identity is IDENTITIES["oltp"]:  # its other tests insert each row that they delete
+        return bool(operations & {"insert", "delete"})
+    return not operations <= _KEEP_THE_SIZE
 
 
 def _own_tables(config: Config) -> set[str]:

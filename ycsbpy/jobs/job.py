@@ -245,6 +245,8 @@ class Job:
         around = environment(self.config.secret_names())
         if self.has_own_workload:  # then the properties do not say what was measured
             around["workload_class"] = type(self.workload).__name__
+        if isinstance(self.config, ConfigWithWorkload):
+            around |= self.config.parameter_roles()
         added = (entry for name, entry in self.config.properties.items() if name not in PROPERTY_TABLE)
         if names := [entry.name for entry in added if not entry.affects_result]:  # a reader may lack the driver
             around["not_affecting"] = " ".join(names)

@@ -115,6 +115,7 @@ class Kind(StrEnum):
     UNEQUAL_WRITES = "unequal_writes", "The servers acknowledge writes with different guarantees."
     UNEQUAL_SERVERS = "unequal_servers", "The servers differ in settings that affect the figures."
     UNEQUAL_RUNS = "unequal_runs", "The runs differ in something that was not to vary."
+    SAME_WORK = "same_work", "Variants differ only in a setting that has no effect."
     DIFFERENT_PATHS = "different_paths", "Some variants ran in the native engine, and others in Python."
     # reports and their comparison
     GOT_SLOWER = "got_slower", "A change that --fail-on forbids is proven, or the run fell behind its target."

@@ -9,12 +9,15 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
+from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
-from ycsbpy.report.comparison_rows import CAPACITY, Check, ComparisonRow, FailOn, change_text
+from ycsbpy.report.comparison_rows import CAPACITY, OVERALL, Check, ComparisonRow, FailOn, change_text
 from ycsbpy.report.measured import NamedDocument, differing, with_unset_variables
+from ycsbpy.report.model_changes import changed_statements
 from ycsbpy.report.statement_changes import Side, largest_change
+from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.write_cost import different_settings, has_writes, setup_of, unequal_writes
 from ycsbpy.statistics.comparison import NARROW, Speed, compare, level_of
 from ycsbpy.wording import per_second, seconds
@@ -87,11 +90,13 @@ def compare_documents(
     rows = _capacity_rows(old, new, conditions) if is_search else _rows(old, new, conditions, service=is_service)
     for condition in conditions:
         if rows and not _checks([condition], rows):
-            raise UsageError(f"--fail-on '{condition}': the runs have only {', '.join(row.name for row in rows)}")
+            names = ", ".join(row.name for row in rows if row.name not in OVERALL)
+            raise UsageError(f"--fail-on '{condition}': the runs have only {names}")
     before, now = ([failure for each in side if (failure := _failure(each))] for side in (old, new))
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
+    warnings += changed_statements([each.settings for each in runs])
     warnings += _limits_of_clients(runs)
     warnings += _unequal_servers(runs)
     warnings += _embedded_warnings(runs)
@@ -163,7 +168,19 @@ def _rows(
                     kind, rank, compare(ours, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
                 )
             )
+    if all(each.kinds == set(kinds) for each in runs):
+        rows += _overall_rows(old, new, level, service=service)
     return rows
+
+
+def _overall_rows(
+    old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, *, service: bool
+) -> Iterator[ComparisonRow]:
+    sides = [[each.overall(level, service=service) for each in side] for side in (old, new)]
+    for name in OVERALL:
+        if all(name in run for side in sides for run in side):
+            ours, theirs = ([run[name] for run in side] for side in sides)
+            yield ComparisonRow(name, None, compare(ours, theirs, level, more_is_faster=name in TITLES))
 
 
 def _capacity_rows(
@@ -277,9 +294,13 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if len(servers) > 1 and any("server" in each.document.driver for each in runs):
         yield f"the runs differ in the server: {', '.join(servers)}"
         settings = [each.settings for each in runs]
+    unused = [unused_settings(each.document) for each in runs]
     for name in differing(settings):
         values = dict.fromkeys(each[name] or "unset" for each in with_unset_variables(settings) if name in each)
-        yield f"the runs differ in {name}: {', '.join(values)}"
+        text = f"the runs differ in {name}: {', '.join(values)}"
+        if all(name in each for each in unused):
+            text += f", which has no effect ({unused[0][name]})"
+        yield text
     hosts = {(each.document.environment.get("hostname"), each.document.environment.get("cpus")) for each in runs}
     if len(hosts) > 1:
         yield "the load was generated on different machines"

@@ -8,18 +8,22 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import RATE
 
 if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Change
 
-__all__ = ["CAPACITY", "Check", "ComparisonRow", "FailOn", "change_text", "interval_text"]
+__all__ = ["CAPACITY", "OVERALL", "Check", "ComparisonRow", "FailOn", "change_text", "interval_text"]
 
 CAPACITY = "capacity"
+OVERALL = ("tps", "qps", "tpmc", "mean", "p95")
+"""The figures of ``NamedDocument.overall``."""
 _FAIL_ON = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
+_UNITS = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
 _WIDEST = 100
 """An interval whose ends have a larger ratio says nothing."""
 
@@ -27,7 +31,7 @@ _WIDEST = 100
 @dataclass(frozen=True, slots=True)
 class ComparisonRow:
     """One figure. ``kind`` is the kind of operation. For a rate, it is ``TOTAL`` or ``CAPACITY``, and ``rank`` is None.
-    Latencies are in nanoseconds."""
+    An overall figure has no rank either, and its name as its kind. Latencies are in nanoseconds."""
 
     kind: str
     rank: float | None
@@ -37,8 +41,13 @@ class ComparisonRow:
     def name(self) -> str:
         """``rate``, ``capacity`` or ``READ.p99``, as in objectives."""
         if self.rank is None:
-            return CAPACITY if self.kind == CAPACITY else RATE
+            return RATE if self.kind == TOTAL else self.kind
         return f"{self.kind}.p{self.rank:g}"
+
+    @property
+    def unit(self) -> str:
+        """``1/s``, ``1/min`` or ``ns``."""
+        return _UNITS.get(self.name, "ns")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +80,7 @@ class FailOn:
     def concerns(self, kind: str, rank: float | None) -> bool:
         """Whether it is about this figure."""
         if rank is None:
-            return self.name in (RATE, kind)
+            return kind in (TOTAL, CAPACITY) and self.name in (RATE, kind)
         own_kind, _, _ = self.name.rpartition(".p")
         return rank == self.rank and own_kind.upper() in ("", kind.upper())
 

@@ -8,7 +8,8 @@ from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.comparison_rows import change_text, interval_text
+from ycsbpy.measure.sql_throughput import TITLES
+from ycsbpy.report.comparison_rows import OVERALL, change_text, interval_text
 from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.statistics.comparison import Speed
 from ycsbpy.wording import duration, per_second
@@ -69,7 +70,7 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "figures": [
             {
                 "name": row.name,
-                "unit": "1/s" if row.rank is None else "ns",
+                "unit": row.unit,
                 "old": row.change.old,
                 "new": row.change.new,
                 "change": row.change.change,
@@ -98,7 +99,8 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
     rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in Speed}
     for speed in (Speed.SLOWER, Speed.FASTER):
-        if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
+        named = [row for row in rows[speed] if row.name not in OVERALL] or rows[speed]  # those mostly repeat the others
+        if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in named):
             yield f"{names}: {speed.value} ({figures})", speed
     if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
         return
@@ -128,10 +130,12 @@ def cells(row: ComparisonRow) -> Sequence[str]:
     """Name, old, new, the change, its interval, and the verdict. A change that is not proven is not shown, because
     readers would quote it."""
     change = row.change
-    old, new = (f"{per_second(value)}/s" if row.rank is None else duration(value) for value in (change.old, change.new))
+    old, new = duration(change.old), duration(change.new)
+    if row.unit != "ns":
+        old, new = (per_second(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
     is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
     proven_change = change_text(change.change) if is_proven else ""
-    return row.name, old, new, proven_change, interval_text(change), change.speed.value
+    return TITLES.get(row.name, row.name), old, new, proven_change, interval_text(change), change.speed.value
 
 
 def _escape_markdown(text: str) -> str:

@@ -51,6 +51,8 @@ _ENVIRONMENT = {
     "cpus": int,
     "arguments": list[str],
     "versions": dict[str, str],
+    "unused_parameters": list[str],
+    "load_parameters": list[str],
     "python": str,
     "system": str | None,
     "hostname": str | None,

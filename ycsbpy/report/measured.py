@@ -14,10 +14,11 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.sql_throughput import throughputs
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import settings_as_today
-from ycsbpy.statistics.comparison import BLOCKS, RATE, UNSTEADY, Estimate, RunWindows, estimates
+from ycsbpy.statistics.comparison import BLOCKS, RATE, UNSTEADY, Estimate, RunWindows, average, estimates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -142,6 +143,23 @@ class NamedDocument:
             is_random = self.document.everything.get("arrivals") == "poisson"
             return Estimate(value, answers**-0.5 if is_random else 0.0, _PACED_SPREAD)
         return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
+
+    def overall(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
+        """The figures of all operations that users of sysbench publish: ``mean`` and ``p95``, and for a run of an SQL
+        scenario ``tps``, ``qps`` and ``tpmc``."""
+        figures, rate = {}, self.rate()
+        if self.document.capacity is None:
+            error_of_mix = self.run.accounting.ok**-0.5 if len(self.kinds) > 1 else 0.0
+            for name, value in throughputs(self.run).items():
+                if value > 0:
+                    error = rate.error if name == "tps" else math.hypot(rate.error, error_of_mix)
+                    figures[name] = rate._replace(value=math.log(value), error=error)
+        p95 = self.latencies(TOTAL, [95.0], level, service=service)[95.0]
+        mean_ns = max(1, self.run.glance(service=service).mean_ns)
+        mean = average([block.glance(service=service).mean_ns for block in self.blocks] or [mean_ns])
+        if math.isinf(p95.error):  # the run has too few operations
+            mean = mean._replace(error=math.inf)
+        return {**figures, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
 
     def latencies(
         self, kind: str, ranks: Sequence[float], level: float, *, service: bool = False

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.caveats import ClientPath, is_limited_by_client
 from ycsbpy.report.details import measured_servers
+from ycsbpy.report.model_changes import parameters_of_test
 from ycsbpy.report.statement_changes import blocking_command
 from ycsbpy.report.topics import Topic
+from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.why import shown_gap
 from ycsbpy.report.write_cost import has_writes, setup_of
 from ycsbpy.wording import counted
@@ -45,6 +47,10 @@ class RunFacts:
     has_writes: bool = False
     gap: str = ""
     """What the diagnosis could not measure."""
+    unused: Mapping[str, str] = field(default_factory=dict)
+    """The settings without effect, with the reasons."""
+    test_parameters: tuple[str, ...] = ()
+    """The parameters of the scenario whose values make another test or another size of data."""
 
     @classmethod
     def of(cls, named: NamedDocument) -> RunFacts:
@@ -65,6 +71,8 @@ class RunFacts:
             server=setup_of(run),
             has_writes=has_writes(run),
             gap=shown_gap(run),
+            unused=unused_settings(document),
+            test_parameters=parameters_of_test(document),
         )
 
 

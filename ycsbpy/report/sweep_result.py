@@ -23,29 +23,34 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
+from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.report.call_counts import flow_figures, flow_text
 from ycsbpy.report.caveats import assumed_spread, different_paths, some_of
-from ycsbpy.report.comparison_rows import change_text
+from ycsbpy.report.comparable import by_test, without_effect
+from ycsbpy.report.comparison_rows import OVERALL, change_text
 from ycsbpy.report.document import read_document
 from ycsbpy.report.measured import NamedDocument, differing
+from ycsbpy.report.model_changes import changed_loads, changed_statements
+from ycsbpy.report.server_changes import ServerChange, change_tables, change_verdicts, server_changes
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import SERVER, WORKLOAD, Point, Variant, facts_of
+from ycsbpy.report.variants import SERVER, Point, Variant, facts_of, figure_text
 from ycsbpy.report.winner import decisions, limited_by_client
 from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from ycsbpy.report.sweep_state import SweepState
 
-__all__ = ["SweepResult", "flows_of", "with_names_of_servers"]
+__all__ = ["SweepResult", "flows_of", "overall_table", "with_names_of_servers"]
 
 _NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _MISREAD_BY_SPREADSHEETS = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
 """Texts that a spreadsheet takes for a formula, a date or another number."""
+_URL = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
 _EARLIER_RUNS = 10
 """The last run of a trend is compared with this many before it."""
 
@@ -74,7 +79,7 @@ class SweepResult:
 
     @property
     def best(self) -> list[Variant]:
-        """The best variant of each workload, if the runs prove that it is."""
+        """The best variant of each test and data size, if the runs prove that it is."""
         return [each.best for each in decisions(self.variants) if each.best is not None]
 
     @property
@@ -94,14 +99,16 @@ class SweepResult:
 
     @cached_property
     def verdicts(self) -> list[str]:
-        """Sentences about the best variants, or about the last run of a trend."""
-        return list(self._trend()) if self.is_trend else [each.text for each in decisions(self.variants)]
+        """Sentences about the changes between servers and the best variants, or about the last run of a trend."""
+        if self.is_trend:
+            return list(self._trend())
+        return [*change_verdicts(server_changes(self.variants)), *(each.text for each in decisions(self.variants))]
 
     @cached_property
     def notes(self) -> list[str]:
         """What the verdicts and the intervals rest on."""
         notes = list(dict.fromkeys(note for each in decisions(self.variants) for note in each.notes))
-        if WORKLOAD not in self.variants[0].values:
+        if len(by_test([row for row in self.rows if row.figures])) == 1 and not without_effect(self.rows):
             notes += filter(None, [largest_change([_side(row) for row in self.rows], least_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
         if runs and (assumed := assumed_spread(min(runs))):
@@ -149,7 +156,10 @@ class SweepResult:
         texts += [f"note: {note}" for note in self.notes]
         rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
         lines = [line for text in texts for line in wrapped(text)]
-        parts = [lines, table_lines(rows, numbers=range(1, 6))]
+        parts = [lines]
+        for title, cells in change_tables(server_changes(self.variants)):
+            parts.append([*wrapped(title), *table_lines(cells, numbers=(1, 2, 3))])
+        parts += [table_lines(cells, numbers=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
         parts.append([line for name, flow in flows_of(self.rows) for line in wrapped(f"{name}: {flow}")])
         return "\n\n".join("\n".join(part) for part in parts if part)
 
@@ -173,6 +183,10 @@ class SweepResult:
 
     def _unfair_differences(self) -> Iterator[Problem]:
         """What makes the comparison of the runs unfair."""
+        for text in self._model_changes():
+            yield make_problem(Kind.UNEQUAL_RUNS, text)
+        for reason in dict.fromkeys(without_effect(self.rows).values()):
+            yield make_problem(Kind.SAME_WORK, f"{reason}, so the differences between its values are noise")
         if limited := limited_by_client(self.rows):
             names = some_of(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
@@ -199,6 +213,10 @@ class SweepResult:
             )
         if any(point.is_embedded for point in self.points):
             yield make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones")
+
+    def _model_changes(self) -> list[str]:
+        settings = [point.settings for point in self.points]
+        return changed_statements(settings) + changed_loads(settings, varied=self.variants[0].values)
 
     def _trend(self) -> Iterator[str]:
         points = [point for point in self.points if point.figures][-_EARLIER_RUNS - 1 :]
@@ -230,12 +248,31 @@ class SweepResult:
                     "started": _date(point).isoformat("T", "seconds"),
                 }
             records.append(record | _figures(row))
+        changes = [] if runs else server_changes(rows)
+        reasons, model_changes = without_effect(self.variants), self._model_changes()
+        empty = dict.fromkeys(name for record in records for name in record)  # released columns keep their places
+        for place, row in enumerate(rows):
+            added = _figure_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
+            if reasons or model_changes:
+                added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *model_changes]))
+            records[place] = empty | records[place] | {name: added[name] for name in added if name not in empty}
         return records
 
 
+def overall_table(result: SweepResult) -> list[list[str]]:
+    """The titles and the cells of a table with TPS, QPS, tpmC, the mean and p95; empty if nothing was measured."""
+    names = [name for name in OVERALL if any(name in row.figures for row in result.rows)]
+    title, *labels = (cells[0] for cells in result.table())
+    table = [[title, *(TITLES.get(name, name) for name in names)]]
+    for label, row in zip(labels, result.rows, strict=True):
+        cells = {name: figure_text(name, figure.value) for name, figure in row.figures.items()}
+        table.append([label, *(cells.get(name, "-") for name in names)])
+    return table if names else []
+
+
 def with_names_of_servers(result: SweepResult) -> SweepResult:
-    """The result for readers, with names such as ``MariaDB 10.11`` in place of drivers and URLs. Nothing changes if two
-    servers have the same name."""
+    """The result for readers, with names such as ``MariaDB 10.11`` in place of drivers and URLs. If two servers have
+    the same name or one has not answered, they are named by the parts of their URLs that differ."""
     pairs = {
         (variant.values.get("database", ""), point.subject.database)
         for variant in result.variants
@@ -243,7 +280,10 @@ def with_names_of_servers(result: SweepResult) -> SweepResult:
         if point.subject and point.figures
     }
     servers = dict(pairs)
-    if "" in servers or len(pairs) < 2 or not len(pairs) == len(servers) == len(set(servers.values())):
+    urls = {variant.values.get("database", "") for variant in result.variants}
+    if not len(urls) == len(pairs) == len(servers) == len(set(servers.values())):
+        servers = _short_names(urls)
+    if len(servers) < 2:
         return result
 
     def renamed(name: str, value: str) -> tuple[str, str]:
@@ -251,6 +291,15 @@ def with_names_of_servers(result: SweepResult) -> SweepResult:
 
     variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
     return replace(result, variants=tuple(variants))
+
+
+def _short_names(urls: Collection[str]) -> dict[str, str]:
+    """The first part of the URLs that tells all of them apart; empty if none does."""
+    matches = [match for url in urls if (match := _URL.match(url))]
+    for part in ("host", "address", "path", "place"):
+        if len({match[part] for match in matches} - {""}) == len(urls):
+            return {match.string: match[part] for match in matches}
+    return {}
 
 
 def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
@@ -311,17 +360,35 @@ def _cells(row: Variant) -> list[str]:
 def _figures(row: Variant) -> dict[str, object]:
     record: dict[str, object] = {"runs": len(row.points), "failed": len(row.failures)}
     record["errors"] = sum(point.errors for point in row.points)
-    for name, figure in row.figures.items():
-        unit, size = ("", 1.0) if name == RATE else ("_ms", 1e6)
+    record |= _figure_columns(row, [name for name in row.figures if name not in OVERALL])
+    record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
+    if writes := "; ".join(filter(None, dict.fromkeys(write_text(facts_of(each).server) for each in row.points))):
+        record["writes"] = writes
+    return record | {name: float(f"{value:.6g}") for name, value in flow_figures(*_calls(row)).items()}
+
+
+def _figure_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
+    record: dict[str, object] = {}
+    for name in (name for name in names if name in row.figures):
+        figure = row.figures[name]
+        unit, size = ("", 1.0) if name == RATE or name in TITLES else ("_ms", 1e6)
         values = {"": figure.value}
         if name in (RATE, "p99"):
             values |= {"_low": figure.low, "_high": figure.high}
         for end, value in values.items():
             record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None
-    record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
-    if writes := "; ".join(filter(None, dict.fromkeys(write_text(facts_of(each).server) for each in row.points))):
-        record["writes"] = writes
-    return record | {name: float(f"{value:.6g}") for name, value in flow_figures(*_calls(row)).items()}
+    return record
+
+
+def _change_columns(changes: Sequence[ServerChange]) -> dict[str, object]:
+    record: dict[str, object] = {}
+    for each in changes:
+        record["baseline"] = each.old.values[each.variable]
+        if change := each.change:
+            for end, value in (("", change.change), ("_low", change.low), ("_high", change.high)):
+                record[f"{each.figure}_change{end}"] = round(value, 4) if -1 < value < math.inf else None
+        record[f"{each.figure}_verdict"] = each.verdict
+    return record
 
 
 def _spreadsheet_cell(cell: object) -> object:

@@ -11,13 +11,16 @@ from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.errors import ObjectiveMissed, RunError
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import is_limited_by_client
 from ycsbpy.report.measured import differing
+from ycsbpy.report.model_changes import changed_statements
 from ycsbpy.report.run_facts import RunFacts
 from ycsbpy.report.subject import Subject
 from ycsbpy.report.why import is_too_short
 from ycsbpy.statistics.comparison import RATE, typical
+from ycsbpy.wording import duration, per_second
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -27,7 +30,18 @@ if TYPE_CHECKING:
     from ycsbpy.report.measured import NamedDocument
     from ycsbpy.statistics.comparison import Estimate, Range
 
-__all__ = ["LEVEL", "SERVER", "WORKLOAD", "Point", "Variant", "facts_of", "grouped", "name_of"]
+__all__ = [
+    "LEVEL",
+    "SERVER",
+    "WORKLOAD",
+    "Point",
+    "Variant",
+    "facts_of",
+    "figure_text",
+    "grouped",
+    "has_changed_statements",
+    "name_of",
+]
 
 WORKLOAD = "workload"
 SERVER = "server"
@@ -95,6 +109,7 @@ class Point:
         for kind in (TOTAL, *sorted(named.kinds)):
             found = named.latencies(kind, _RANKS, LEVEL)
             figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _RANKS}
+        figures |= named.overall(LEVEL)
         limit, rule = _limit(named)
         why = " ".join(map(str, named.run.findings))
         return replace(
@@ -165,11 +180,22 @@ class Variant:
     def figures(self) -> dict[str, Range]:
         """The figures of its points together, with their 95 % intervals. Latencies are in nanoseconds."""
         names = dict.fromkeys(name for point in self.points for name in point.figures)
-        return {name: typical(self.estimates(name), LEVEL) for name in names}
+        partial = {name for name in TITLES if len(self.estimates(name)) < len(self.estimates(RATE))}  # old reports
+        return {name: typical(self.estimates(name), LEVEL) for name in names if name not in partial}
 
     def estimates(self, name: str) -> list[Estimate]:
         """One figure of each run that has it."""
         return [point.figures[name] for point in self.points if name in point.figures]
+
+
+def figure_text(name: str, value: float) -> str:
+    """Format the value of a throughput or a latency for a table."""
+    return per_second(value) if name == RATE or name in TITLES else duration(value)
+
+
+def has_changed_statements(variants: Sequence[Variant]) -> bool:
+    """Whether their runs are of releases between which the statements of a shipped model have changed."""
+    return bool(changed_statements([point.settings for variant in variants for point in variant.points]))
 
 
 def name_of(values: Mapping[str, str]) -> str:

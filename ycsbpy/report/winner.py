@@ -6,12 +6,14 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.report.caveats import some_of
+from ycsbpy.report.comparable import by_test, without_effect
 from ycsbpy.report.comparison_rows import change_text
-from ycsbpy.report.variants import LEVEL, WORKLOAD, Variant, facts_of, name_of
+from ycsbpy.report.measured import differing
+from ycsbpy.report.variants import LEVEL, Variant, facts_of, has_changed_statements, name_of
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
 __all__ = ["Decision", "deciding_figure", "decisions", "limited_by_client"]
 
@@ -27,16 +29,18 @@ class Decision(NamedTuple):
 
 
 def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
-    """Decide which variant is the best. Each workload has a decision of its own, unless only the workload varies. A
-    variant with a failed run is not the best."""
-    contests: dict[tuple[str, str], list[Variant]] = {}
-    for variant in variants:
-        if variant.points and not variant.failures:
-            workload = variant.values.get(WORKLOAD, "") if len(variant.values) > 1 else ""
-            contests.setdefault((variant.points[0].settings["command"], workload), []).append(variant)
-    for (_, workload), rivals in contests.items():
+    """Decide which variant is the best. Each test and each size of data has a decision of its own. A variant with a
+    failed run is not the best."""
+    measured = [variant for variant in variants if variant.points and not variant.failures]
+    contests = by_test(measured)
+    if len(contests) == len(measured) > 1:
+        yield Decision(None, f"No best {deciding_figure(measured)}: the variants are different tests or data sizes")
+    varied = differing([variant.values for variant in measured])
+    for rivals in contests:
         if len(rivals) > 1:
-            yield _decision(rivals, workload)
+            within = differing([variant.values for variant in rivals])
+            test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
+            yield _decision(rivals, test)
 
 
 def deciding_figure(variants: Sequence[Variant]) -> str:
@@ -50,16 +54,21 @@ def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
     return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
 
 
-def _decision(rivals: Sequence[Variant], workload: str) -> Decision:
+def _decision(rivals: Sequence[Variant], test: Mapping[str, str]) -> Decision:
     def name(variant: Variant) -> str:
-        return name_of({name: value for name, value in variant.values.items() if not workload or name != WORKLOAD})
+        return name_of({name: value for name, value in variant.values.items() if name not in test})
 
     figure = subject = deciding_figure(rivals)
-    if workload:
-        subject += f" for {workload}" if workload.startswith(WORKLOAD) else f" for workload {workload}"
+    if test:
+        subject += " for " + name_of(test).replace("workload=workload", "workload").replace("workload=", "workload ")
     by_rate = figure == RATE
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
+    reason = without_effect(rivals).get(first.name)
+    if has_changed_statements(rivals):
+        reason = "the runs sent different statements"
+    if reason:
+        return Decision(None, f"No best {subject}: {reason}")
     if limited_by_client(others):  # any of them could be ahead with a faster client
         limited = limited_by_client(rivals)
         if len(limited) == len(rivals):

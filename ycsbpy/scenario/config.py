@@ -75,6 +75,19 @@ class ScenarioConfig(LoadConfig):
         earlier = dict(identity.earlier_values)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
+    def parameter_roles(self) -> Mapping[str, list[str]]:
+        scenario = self.scenario
+        operations = scenario.operations.values()
+        idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
+        steps = [step for step in (*scenario.steps, *_plain_steps(scenario)) if step not in idle]
+        choices = [*(step.weight_function for step in operations), *(step.transaction_function for step in steps)]
+        used = scenario._inputs_of([*steps, *filter(None, choices)])  # noqa: SLF001  ours
+        of_load = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario)])  # noqa: SLF001  ours
+        return {
+            "load_parameters": [name for name in scenario.parameters if name in of_load],
+            "unused_parameters": [name for name in scenario.parameters if name not in used],
+        }
+
     def subset_properties(self) -> Collection[str]:
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 

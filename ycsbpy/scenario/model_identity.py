@@ -34,6 +34,8 @@ class Identity(NamedTuple):
     """If the file of version 0.4.0 was another one, with the same work."""
     earlier_values: tuple[tuple[str, str], ...] = ()
     """New parameters whose defaults change the load, each with the value that loads as earlier releases did."""
+    checksum_in_0_6: str = ""
+    """If version 0.6.0 sent other statements. Its sweeps continue, with a warning."""
 
 
 IDENTITIES = {
@@ -49,7 +51,7 @@ IDENTITIES = {
     ),
     "sessions": Identity("afee23d9", ("lifetime", "size")),
     "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab"),
-    "tpcc": Identity("c3a9e517", ("customers", "items", "warehouses")),
+    "tpcc": Identity("c3a9e517", ("customers", "items", "warehouses"), checksum_in_0_6="7451d53a"),
 }
 
 

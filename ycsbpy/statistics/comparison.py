@@ -36,6 +36,7 @@ __all__ = [
     "Range",
     "RunWindows",
     "Speed",
+    "average",
     "compare",
     "estimates",
     "level_of",
@@ -149,21 +150,22 @@ def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[Fig
     count = min(BLOCKS, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * block // count for block in range(count + 1))]
     blocks = _Blocks([run.windows[part] for part in parts], run.percentile_ns)
-    figures: dict[Figure, Estimate] = {RATE: _rate([fmean(run.rates[part]) for part in parts])}
+    figures: dict[Figure, Estimate] = {RATE: average([fmean(run.rates[part]) for part in parts])}
     figures.update({rank: blocks.estimate(rank, level) for rank in ranks})
     if blocks.total < _LEAST_OPERATIONS:
         return {figure: estimate._replace(error=math.inf) for figure, estimate in figures.items()}
     return figures
 
 
-def _rate(rates: Sequence[float]) -> Estimate:
-    mean = fmean(rates)
+def average(values: Sequence[float]) -> Estimate:
+    """Estimate a rate or a mean latency from its values in the blocks of a run."""
+    mean = fmean(values)
     if not mean:
         return Estimate(0.0, math.inf)
-    if len(rates) < LEAST_BLOCKS:
+    if len(values) < LEAST_BLOCKS:
         return Estimate(math.log(mean), _STEADY, UNSTEADY / 2)
-    wander = stdev(rates) / mean
-    return Estimate(math.log(mean), wander / math.sqrt(len(rates)), math.hypot(_STEADY, wander))
+    wander = stdev(values) / mean
+    return Estimate(math.log(mean), wander / math.sqrt(len(values)), math.hypot(_STEADY, wander))
 
 
 class _Blocks:

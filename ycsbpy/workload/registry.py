@@ -59,6 +59,11 @@ class ConfigWithWorkload(Config, ABC):
         """Raise ``UsageError`` if the properties name data that must not be dropped."""
 
     @abstractmethod
+    def parameter_roles(self) -> Mapping[str, list[str]]:
+        """The ``load_parameters`` that determine the records, and the ``unused_parameters`` that cannot affect a run.
+        Reports store both, so that only comparable runs are ranked."""
+
+    @abstractmethod
     def for_command(self, command: Command) -> Config:
         """The configuration with the defaults that depend on the command."""
 

@@ -14,8 +14,9 @@ from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import file_page
+from ycsbpy.report.server_changes import change_tables, server_changes
 from ycsbpy.report.subject import listed, subject_text
-from ycsbpy.report.sweep_result import flows_of, with_names_of_servers
+from ycsbpy.report.sweep_result import flows_of, overall_table, with_names_of_servers
 from ycsbpy.report.topics import Topic
 from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
 from ycsbpy.report.winner import deciding_figure
@@ -70,7 +71,6 @@ def sweep_report(result: SweepResult) -> str:
         without_names, _, _ = verdicts[0].rpartition(" (")  # the names follow in small print
         if 0 < len(without_names) <= _LONGEST_TITLE:
             answer = without_names
-    head, *rows = ([escape(cell) for cell in row] for row in result.table())
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
         heading(subject, answer, kind),
@@ -78,7 +78,11 @@ def sweep_report(result: SweepResult) -> str:
         *(f"<p>{escape(text)}</p>" for text in verdicts),
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
-    figures = table(head, rows, kind="operations variants", rare=(1, 4))
+    for title, cells in change_tables(server_changes(result.variants)):
+        parts.append(f"<h2>{escape(title)}</h2>\n{_table(cells, 'comparison')}")
+    figures = _table(result.table(), "operations variants", rare=(1, 4))
+    if overall := overall_table(result):
+        figures += _table(overall, "operations")
     figures += _servers(result.rows) + _limits(result.rows)
     figures += _paragraphs("What the calls did", flows_of(result.rows))
     if not result.variants[0].values:
@@ -94,6 +98,11 @@ def sweep_report(result: SweepResult) -> str:
             parts.append(_over_dates(result.variants))
     parts.append(_setup(result))
     return file_page(page_title(subject, answer, kind), "\n".join(filter(None, parts)))
+
+
+def _table(cells: Sequence[Sequence[str]], kind: str, rare: Sequence[int] = ()) -> str:
+    head, *rows = ([escape(cell) for cell in row] for row in cells)
+    return table(head, rows, kind=kind, rare=rare)
 
 
 def _subject(result: SweepResult) -> str:

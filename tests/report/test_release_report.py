@@ -1,0 +1,183 @@
+"""What sweeps and comparisons publish, and which variants they refuse to rank."""
+
+import csv
+from dataclasses import replace
+from itertools import product
+
+import pytest
+import reportkit
+
+import ycsbpy
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.problems import Kind, Problem
+from ycsbpy.measure.summary import Accounting, ClientLoad
+from ycsbpy.report.compare_documents import FailOn, compare_documents
+from ycsbpy.report.comparison_text import comparison_json, comparison_lines
+from ycsbpy.report.document import Document, from_json, to_json
+from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.page.sweep_report import sweep_report
+from ycsbpy.report.sweep_result import SweepResult, with_names_of_servers
+from ycsbpy.report.unused_settings import unused_settings
+from ycsbpy.report.variants import Point, Variant
+
+OLD, NEW = "tidb://root@db1/test", "tidb://root@db2/test"
+RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None, sql_scenario="oltp")
+CALLS = {"READ": CallCounts(statements={"SELECT 1": StatementCounts(20 * RUN.accounting.ok, 0, 1, 1)})}
+SMALL = {"database": "memory", "recordcount": 20, "operationcount": 50, "quiet": True}
+
+
+def report(speed=1, settings=None, **changes):
+    run = replace(RUN, **{"elapsed_ns": round(RUN.elapsed_ns / speed), "calls": CALLS} | changes)
+    document = Document("run", "tidb", "", 0, settings or {}, settings or {}, {}, {"server": "TiDB 8.5"}, (run,))
+    return NamedDocument("run.json", document)
+
+
+def variant(named, **values):
+    return Variant(values, (Point.of(named),) * 3)
+
+
+def records(result):
+    return list(csv.DictReader(result.to_csv().splitlines()))
+
+
+def test_throughputs_are_counted_as_in_sysbench_and_go_tpc():
+    """Of 10 attempts, 6 commit, 1 rolls back on purpose, 2 are retried and 1 fails."""
+    sent = {"BEGIN": (10, 0), "UPDATE": (10, 3), "COMMIT": (6, 0), "ROLLBACK": (4, 0)}
+    statements = {text: StatementCounts(*counts) for text, counts in sent.items()}
+    calls = {"new_order": CallCounts(transactions=8, statements=statements, expected={"rollback": 1})}
+    ended = Accounting(planned=8, ok=7, failed=1)
+    run = replace(RUN, elapsed_ns=10**9, calls=calls, accounting=ended, by_kind={"new_order": ended})
+    assert (run.tps, run.qps, run.tpmc) == (7, 24, None)
+    shard = replace(run, sql_scenario="tpcc")
+    both = shard.merged(shard)
+    assert (both.tps, both.qps, both.tpmc) == (14, 48, 840)
+
+
+def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
+    data = to_json(report().document)
+    (phase,) = data["phases"]
+    assert phase["qps"] == pytest.approx(20 * phase["tps"])
+    del phase["sql_scenario"]
+    earlier = NamedDocument("old.json", from_json(data))
+    assert earlier.run.qps is None
+    assert [row.name for row in compare_documents([earlier], [report()]).rows if not row.rank] == [
+        "rate",
+        "mean",
+        "p95",
+    ]
+
+
+def test_a_comparison_has_the_overall_figures_but_does_not_gate_them():
+    comparison = compare_documents([report()], [report(0.5)], [FailOn.parse("rate -5%")])
+    figures = {each["name"]: each for each in comparison_json(comparison)["figures"]}
+    assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (pytest.approx(report(0.5).run.qps), "slower")
+    assert (figures["mean"]["unit"], figures["mean"]["old"]) == ("ns", pytest.approx(1e6 * RUN.mean()))
+    assert figures["p95"]["old"] == pytest.approx(1e6 * RUN.p95())
+    assert [check.row.name for check in comparison.checks] == ["rate"]
+    assert max(map(len, comparison_lines(comparison))) <= 80
+
+
+def test_new_is_compared_with_old_for_each_test_and_thread_count():
+    variants = []
+    for database, test, threads in product((OLD, NEW), ("point_select", "read_write"), ("50", "200")):
+        speed = int(threads) / 50 * (0.5 if (database, test) == (NEW, "read_write") else 1)
+        settings = {"weight.read_write": str(int(test == "read_write")), "threadcount": threads}
+        variants.append(variant(report(speed, settings), database=database, test=test, threadcount=threads))
+    result = SweepResult(tuple(variants))
+    rows = records(result)
+    assert [row["baseline"] for row in rows] == [""] * 4 + [OLD] * 4
+    assert [float(row["rate_change"]) for row in rows[4:]] == [0, 0, -0.5, -0.5]
+    assert [row["rate_verdict"] for row in rows[4:]] == ["no difference"] * 2 + ["slower"] * 2
+    assert float(rows[-1]["rate_change_low"]) < -0.5 < float(rows[-1]["rate_change_high"])
+    columns = list(rows[0])
+    assert columns[columns.index("problem") + 1 :][:4] == ["tps", "qps", "mean_ms", "p95_ms"]
+    assert result.best == [variants[3]]
+    assert max(map(len, str(result).splitlines())) <= 80
+    for text in (str(result), sweep_report(result)):
+        assert all(part in text for part in ("db2 (new) against db1 (old)", "-50%", "QPS"))
+
+
+@pytest.mark.parametrize(
+    ("changes", "verdict"),
+    [
+        ({"client_load": ClientLoad(1, 1, 0)}, "client-limited"),
+        ({"problems": (Problem("Operations failed", "all", 1),)}, "failed"),
+        ({"settings": {"recordcount": "2"}}, "different work"),
+    ],
+)
+def test_a_server_is_not_called_slower_in_an_unfair_comparison(changes, verdict):
+    old, new = report(1, {"recordcount": "1"}), report(0.5, **changes)
+    result = SweepResult((variant(old, database=OLD), variant(new, database=NEW)))
+    assert (records(result)[1]["rate_verdict"], result.best) == (verdict, [])
+
+
+@pytest.mark.parametrize(
+    ("urls", "names"),
+    [
+        (("u:***@h:4000/a", "u:***@h:4001/a"), ["h:4000", "h:4001"]),
+        (("[::1]/old", "[::1]/new"), ["old", "new"]),
+        (("a@h", "b@h"), ["database=tidb://a@h", "database=tidb://b@h"]),
+    ],
+)
+def test_servers_of_one_version_are_named_by_their_urls(urls, names):
+    result = SweepResult(tuple(variant(report(), database=f"tidb://{url}") for url in urls))
+    assert [each.name for each in with_names_of_servers(result).variants] == names
+
+
+@pytest.mark.parametrize("name", ["threadcount", "recordcount", "fieldlength", "workload", "weight.buy"])
+def test_tests_and_data_sizes_are_not_ranked(name):
+    result = SweepResult(tuple(variant(report(speed, {name: str(speed)}), file=str(speed)) for speed in (1, 2)))
+    assert bool(result.best) == (name == "threadcount")
+
+
+def shop():
+    scenario = ycsbpy.Scenario("shop")
+    for name in ("rows", "used", "idle"):
+        scenario.parameter(name, 1)
+
+    @scenario.load(count=lambda rows: rows)
+    async def fill(db, draw):
+        await db.put(b"k", b"v")
+
+    @scenario.operation
+    async def look(db, draw, used):
+        await db.get(b"k")
+
+    @scenario.operation(weight=0)
+    async def never(db, draw, idle):
+        await db.get(b"k")
+
+    return scenario
+
+
+@pytest.mark.parametrize(
+    ("workload", "name", "values", "has_effect"),
+    [
+        (shop(), "requestdistribution", "uniform,zipfian", False),
+        (shop(), "idle", "1,2", False),
+        (shop(), "used", "1,2", True),
+        ((), "zipfian.exponent", "0.5,0.99", False),
+        ("workloada", "zipfian.exponent", "0.5,0.99", True),
+        ("workloada", "hotspotopnfraction", "0.5,0.9", False),
+        ("workloada", "maxscanlength", "1,9", False),
+        ("workloada", "catchup", "burst,none", False),
+        ("workloada", "label", "a,b", False),
+    ],
+)
+def test_a_setting_without_effect_has_no_winner(workload, name, values, has_effect, tmp_path):
+    result = ycsbpy.sweep(workload, vary={name: values}, out=tmp_path, **SMALL)
+    assert (Kind.SAME_WORK in {problem.kind for problem in result.problems}) != has_effect
+    files = [(tmp_path / file).read_text() for file in ("sweep.html", "sweep.csv")]
+    for text in (*result.verdicts, str(result), *files):
+        assert (f"{name} has no effect" in text) != has_effect
+
+
+def test_a_parameter_of_the_load_is_a_data_size():
+    result = ycsbpy.sweep(shop(), vary={"rows": [1, 2], "threads": [1, 2]}, **SMALL)
+    assert [text.partition(":")[0].split()[-1] for text in result.verdicts] == ["rows=1", "rows=2"]
+
+
+def test_the_warnings_of_drivers_name_unused_settings():
+    warnings = ("--vary: pg.sslmode: has no effect: no TLS", "redis.max_redirects has no effect without a cluster")
+    found = unused_settings(replace(report().document, warnings=warnings))
+    assert found == {"pg.sslmode": "no TLS", "redis.max_redirects": "without a cluster"}

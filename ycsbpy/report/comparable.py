@@ -1,0 +1,50 @@
+"""Says which variants of a sweep may be compared: those that run one test on data of one size, and really differ."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.settings import PROPORTIONS
+from ycsbpy.report.measured import differing
+from ycsbpy.report.variants import WORKLOAD, facts_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.report.variants import Variant
+
+__all__ = ["by_test", "without_effect"]
+
+_TEST = {"command", WORKLOAD, *PROPORTIONS, "minscanlength", "maxscanlength", "scanlengthdistribution"}
+_DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
+
+
+def by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
+    """Group measured variants by their test and the size of their data."""
+    points = [variant.points[-1] for variant in variants]
+    defining = _TEST.union(_DATA_SIZE, *(facts_of(point).test_parameters for point in points))
+    names = differing([point.settings for point in points])
+    names = [name for name in names if name in defining or name.startswith("weight.")]
+    groups: dict[object, list[Variant]] = {}
+    for variant, point in zip(variants, points, strict=True):
+        values = ((name, point.settings.get(name)) for name in names if name not in facts_of(point).unused)
+        groups.setdefault((variant.values.get(WORKLOAD), *values), []).append(variant)
+    return list(groups.values())
+
+
+def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
+    """The name of each variant that differs from another one only in settings without effect, with the reason."""
+    points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
+    reasons = {name: text for _, point in points.values() for name, text in facts_of(point).unused.items()}
+    groups: dict[object, dict[str, dict[str, str]]] = {}
+    for variant, point in points.values():
+        facts, settings = facts_of(point), {**variant.values, **point.settings}
+        settings.pop("file", None)  # the properties in the file are among the settings
+        ignored = facts.unused.keys() | (reasons.keys() - facts.properties.keys())  # a default causes no warning
+        effective = frozenset(item for item in settings.items() if item[0] not in ignored)
+        groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
+    found: dict[str, str] = {}
+    for group in groups.values():
+        if names := differing(list(group.values())):
+            found |= dict.fromkeys(group, "; ".join(f"{name} has no effect ({reasons[name]})" for name in names))
+    return found

@@ -1,0 +1,48 @@
+"""Tells whether runs of a scenario have done different work, because of its parameters or of a release of ycsbpy."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.report.measured import differing
+from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
+from ycsbpy.scenario.script import Script, scenario_in
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from ycsbpy.report.document import Document
+
+__all__ = ["changed_loads", "changed_statements", "parameters_of_test"]
+
+
+def parameters_of_test(document: Document) -> tuple[str, ...]:
+    """The parameters whose values make another test or another size of data. The other parameters of a user's scenario
+    may choose between designs, which are worth ranking."""
+    names = set(document.environment.get("load_parameters", ()))
+    model = document.everything.get("workload", "").removeprefix("scenario ")
+    if model in IDENTITIES:
+        names.update(scenario_in(Script.read(model)).parameters)
+        names -= dict(IDENTITIES[model].earlier_values).keys()  # these only say how the same rows are loaded
+    return tuple(sorted(names))
+
+
+def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
+    """A warning for each shipped model whose statements differ between the runs with these settings."""
+    checksums = {each.get(CHECKSUM) for each in settings}
+    return [
+        f"{model} sent other statements before ycsbpy 0.7.0, which changes the figures; repeat the earlier runs"
+        for model, identity in IDENTITIES.items()
+        if identity.checksum_in_0_6 and {identity.checksum, identity.checksum_in_0_6} <= checksums
+    ]
+
+
+def changed_loads(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
+    """A warning for each shipped model whose tables were loaded in different ways, although that was not ``varied``."""
+    warnings = []
+    for model, identity in IDENTITIES.items():
+        of_load = {*identity.table_parameters, *dict(identity.earlier_values)} - {*varied}
+        found = differing([each for each in settings if each.get(CHECKSUM) == identity.checksum])
+        if names := ", ".join(name for name in found if name in of_load):
+            warnings.append(f"the tables of {model} were loaded with different {names}")
+    return warnings

@@ -1,0 +1,78 @@
+"""Finds the settings that had no effect on a run. Runs that differ only in such settings have done the same work."""
+
+from __future__ import annotations
+
+import re
+from fnmatch import filter as matching
+from typing import TYPE_CHECKING
+
+from ycsbpy.workload.registry import CORE_NAMES
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.report.document import Document
+
+__all__ = ["unused_settings"]
+
+_WARNING = re.compile(
+    r"the scenario does not use (?P<names>.+)"
+    r"|(?<![^ ])(?P<name>[\w.]+)(=\S* \(.*?\)|=\S*|:)? (has no effect|is not used):? (?P<reason>.+)"
+)
+"""The checks of settings and drivers warn in these words. Reports of all releases store only the text."""
+_FOR_RAND_TYPES = {
+    "rand_spec_iter": ("special", "gaussian"),
+    "rand_spec_pct rand_spec_res": ("special",),
+    "rand_pareto_h": ("pareto",),
+    "rand_zipfian_exp": ("zipfian",),
+}
+
+
+def unused_settings(document: Document) -> dict[str, str]:
+    """The name of each setting without effect, with the reason."""
+    unused = {}
+    for patterns, reason in _unmet_conditions(document):
+        for pattern in patterns.split():
+            unused |= dict.fromkeys(matching(document.everything, pattern), reason)
+    for warning in filter(None, map(_WARNING.search, document.warnings)):
+        if warning["names"]:
+            unused |= dict.fromkeys(warning["names"].split(", "), "the scenario does not use it")
+        else:
+            unused[warning["name"]] = warning["reason"]
+    parameters = document.environment.get("unused_parameters", ())
+    return unused | dict.fromkeys(parameters, "no operation of this run uses it")
+
+
+def _unmet_conditions(document: Document) -> Iterator[tuple[str, str]]:
+    """Patterns of properties, with what they need and the run lacks. These properties cause no warning, because files
+    of workloads often set them just in case."""
+    value = document.everything.get
+    if document.database == "tikv" and value("tikv.type") == "raw":
+        yield "tikv.async_commit tikv.one_pc tikv.pessimistic txn.*", "it needs tikv.type=txn"
+    if any(phase.engine == "python" for phase in document.phases[-1:]):
+        yield "native.threads", "the clients ran in Python"
+    if value("workload") == "scenario oltp":
+        for patterns, rand_types in _FOR_RAND_TYPES.items():
+            if value("rand_type") not in rand_types:
+                yield patterns, f"it needs rand_type={rand_types[0]}"
+    if value("workload") in CORE_NAMES and "workload_class" not in document.environment:
+        yield from _unmet_in_core_workload(document)
+
+
+def _unmet_in_core_workload(document: Document) -> Iterator[tuple[str, str]]:
+    value = document.everything.get
+    if document.database != "tikv" and "server" in document.driver:
+        yield "tikv.* txn.timestamps", "it is for TiKV"
+    for distribution in ("hotspot", "exponential"):
+        if value("requestdistribution") != distribution:
+            yield f"{distribution}*", f"it needs requestdistribution={distribution}"
+    if value("fieldlengthdistribution") == "constant":
+        yield "minfieldlength fieldlengthhistogram", "it needs another fieldlengthdistribution"
+    for patterns, operations in (
+        ("*scanlength*", "scan"),
+        ("writeallfields blindupdates", "update readmodifywrite"),
+        ("readallfields* absentreadfraction", "read scan readmodifywrite"),
+        ("requestdistribution zipfian.exponent", "read update scan readmodifywrite delete"),
+    ):
+        if all(value(f"{operation}proportion") == "0" for operation in operations.split()):
+            yield patterns, "no operation of the workload uses it"
