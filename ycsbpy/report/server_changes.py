@@ -78,7 +78,7 @@ def change_tables(changes: Sequence[ServerChange]) -> Iterator[tuple[str, list[l
     """The title and the cells of a table for each figure and each server but the first."""
     for title, rows in _by_title(changes).items():
         names = [name for name in rows[0].new.values if name != rows[0].variable]
-        table = [[", ".join(names), "old", "new", "change", "interval", ""]]
+        table = [[", ".join(names), "old", "new", "change", "95% interval", ""]]
         for row in rows:
             cells = ["-", "-", "", ""]
             if change := row.change:
@@ -90,8 +90,10 @@ def change_tables(changes: Sequence[ServerChange]) -> Iterator[tuple[str, list[l
 
 def _by_title(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
     groups: dict[str, list[ServerChange]] = {}
+    measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
+    throughput = "TPS" if measured and all("tps" in figures for figures in measured) else "Throughput"
     for row in changes:
         old, new = (name_of({row.variable: side.values[row.variable]}) for side in (row.old, row.new))
-        figure = "Throughput" if row.figure == RATE else row.figure
+        figure = throughput if row.figure == RATE else row.figure
         groups.setdefault(f"{figure} of {new} (new) against {old} (old)", []).append(row)
     return groups

@@ -82,7 +82,7 @@ def sweep_report(result: SweepResult) -> str:
         parts.append(f"<h2>{escape(title)}</h2>\n{_table(cells, 'comparison')}")
     figures = _table(result.table(), "operations variants", rare=(1, 4))
     if overall := overall_table(result):
-        figures += _table(overall, "operations")
+        figures += f"<h2>Overall figures</h2>\n{_table(overall, 'operations')}"
     figures += _servers(result.rows) + _limits(result.rows)
     figures += _paragraphs("What the calls did", flows_of(result.rows))
     if not result.variants[0].values:
