@@ -1,7 +1,9 @@
-"""RocksDB behaves like the engine in memory."""
+"""RocksDB and SQLite behave like the engine in memory."""
 
 from __future__ import annotations
 
+import sys
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 import pytest
@@ -9,6 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from inmemory import MemoryEngine
 
+from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.store.engine import (
     CF_DEFAULT,
     CF_LOCK,
@@ -17,14 +20,19 @@ from ycsbpy.minicluster.store.engine import (
     DELETE,
     DELETE_RANGE,
     PUT,
+    EngineError,
     KvEngine,
     Mutation,
     RocksEngine,
 )
+from ycsbpy.minicluster.store.engine_choice import has_rocksdb, open_engine
+from ycsbpy.minicluster.store.sqlite_engine import SqliteEngine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+ON_DISK = [SqliteEngine, RocksEngine] if has_rocksdb() else [SqliteEngine]
 
 keys = st.binary(max_size=3)
 
@@ -38,9 +46,9 @@ def mutation(what: int, cf: int, one: bytes, other: bytes) -> Mutation:
 mutations = st.builds(mutation, st.sampled_from([PUT, PUT, PUT, DELETE, DELETE_RANGE]), st.integers(0, 2), keys, keys)
 
 
-@pytest.fixture(scope="module")
-def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RocksEngine]:
-    engine = RocksEngine(tmp_path_factory.mktemp("rocks"))
+@pytest.fixture(scope="module", params=ON_DISK)
+def shared(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[KvEngine]:
+    engine = request.param(tmp_path_factory.mktemp("store") / "db")
     yield engine
     engine.close()
 
@@ -50,8 +58,8 @@ def emptied(engine: KvEngine) -> None:
 
 
 @given(st.lists(st.lists(mutations, max_size=6), max_size=8), st.integers(0, 2), keys, keys)
-def test_rocksdb_is_the_dictionary(
-    shared: RocksEngine, batches: list[list[Mutation]], cf: int, start: bytes, end: bytes
+def test_an_engine_is_the_dictionary(
+    shared: KvEngine, batches: list[list[Mutation]], cf: int, start: bytes, end: bytes
 ) -> None:
     memory = MemoryEngine()
     emptied(shared)
@@ -66,9 +74,9 @@ def test_rocksdb_is_the_dictionary(
             assert one == other
 
 
-@pytest.fixture(params=["memory", "rocks"])
+@pytest.fixture(params=[MemoryEngine, *ON_DISK])
 def engine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[KvEngine]:
-    made: KvEngine = MemoryEngine() if request.param == "memory" else RocksEngine(tmp_path)
+    made: KvEngine = MemoryEngine() if request.param is MemoryEngine else request.param(tmp_path / "db")
     yield made
     made.close()
 
@@ -103,11 +111,47 @@ def test_a_range_without_an_end_reaches_the_longest_key(engine: KvEngine) -> Non
     assert list(engine.rows(CF_DEFAULT, b"", b"")) == [(b"", b"2")]
 
 
-def test_what_was_written_is_there_after_a_restart(tmp_path: Path) -> None:
-    first = RocksEngine(tmp_path, sync=True)
+@pytest.mark.parametrize("kind", ON_DISK)
+def test_what_was_written_is_there_after_a_restart(kind: type, tmp_path: Path) -> None:
+    first = kind(tmp_path / "db", sync=True)
     first.write([(PUT, cf, b"k", CF_NAMES[cf].encode()) for cf in range(len(CF_NAMES))])
     first.close()
-    second = RocksEngine(tmp_path)
+    second = open_engine(tmp_path)
+    assert type(second) is kind
     assert [second.get(cf, b"k") for cf in range(len(CF_NAMES))] == [name.encode() for name in CF_NAMES]
     assert second.get(CF_RAFT, b"other") is None
     second.close()
+
+
+def test_overlapping_scans_each_keep_their_snapshot(engine: KvEngine) -> None:
+    scans = {}
+    for value in (b"1", b"2", b"3"):
+        engine.write([(PUT, CF_DEFAULT, bytes([key]), value) for key in range(50)])
+        scans[value] = engine.rows(CF_DEFAULT, b"", b"")
+        assert next(engine.rows(CF_DEFAULT, b"", b"")) == (b"\0", value)  # this scan is abandoned
+    emptied(engine)
+    for value, scan in scans.items():
+        assert list(scan) == [(bytes([key]), value) for key in range(50)]
+
+
+@pytest.mark.parametrize("kind", ON_DISK)
+def test_two_stores_cannot_share_data(kind: type, tmp_path: Path) -> None:
+    with closing(kind(tmp_path / "db")), pytest.raises(ClusterError, match="lock"):
+        open_engine(tmp_path)
+
+
+def test_a_batch_that_sqlite_cannot_store_changes_nothing(tmp_path: Path) -> None:
+    with closing(SqliteEngine(tmp_path / "db")) as engine:
+        engine._writer.execute("PRAGMA max_page_count = 10")
+        with pytest.raises(EngineError, match="full"):
+            engine.write([(PUT, CF_DEFAULT, b"a", b"1"), (PUT, CF_DEFAULT, b"b", bytes(100_000))])
+        assert engine.get(CF_DEFAULT, b"a") is None
+
+
+def test_without_rocksdb_only_new_stores_get_sqlite(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "rocksdict", None)
+    with closing(open_engine(tmp_path / "new")) as engine:
+        assert isinstance(engine, SqliteEngine)
+    (tmp_path / "old" / "db").mkdir(parents=True)
+    with pytest.raises(ClusterError, match="lacks the package rocksdict"):
+        open_engine(tmp_path / "old")

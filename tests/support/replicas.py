@@ -5,7 +5,8 @@ from __future__ import annotations
 import hashlib
 from typing import TYPE_CHECKING
 
-from ycsbpy.minicluster.store.engine import CF_DEFAULT, RocksEngine
+from ycsbpy.minicluster.store.engine import CF_DEFAULT
+from ycsbpy.minicluster.store.engine_choice import open_engine
 from ycsbpy.minicluster.store.peerstorage import region_states
 from ycsbpy.proto import raft_serverpb_pb2 as raft_serverpb
 
@@ -19,7 +20,7 @@ def replica_digests(stores: list[Path]) -> dict[int, dict[str, str]]:
     """For each Region, return a digest of all rows in its range per replica, by the name of the store's folder."""
     digests: dict[int, dict[str, str]] = {}
     for folder in stores:
-        engine = RocksEngine(folder / "db")
+        engine = open_engine(folder)
         try:
             for state in list(region_states(engine)):
                 if state.state == raft_serverpb.Normal:

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.minicluster.store.engine_choice import check_data_folder
+
 if TYPE_CHECKING:
     from ycsbpy.minicluster.cluster import MiniCluster
     from ycsbpy.minicluster.null_cluster import NullCluster
 
-__all__ = ["MiniCluster", "NullCluster"]
+__all__ = ["MiniCluster", "NullCluster", "check_data_folder"]
 
 
 def __getattr__(name: str) -> Any:

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.readiness import wait_replicated
+from ycsbpy.minicluster.store.engine_choice import check_data_folder
 from ycsbpy.processes.child import OWNER_FD, READY_FD, Child, ProcessSupervisor, python_environment
 from ycsbpy.processes.folders import make_writable
 
@@ -157,6 +158,7 @@ class MiniCluster:
 
     def _start(self, supervisor: ProcessSupervisor) -> None:
         self.folder = self._make_folder(supervisor)
+        check_data_folder(self.folder)
         listener = self._listen()
         with listener:
             self.pd_address = "{}:{}".format(*listener.getsockname()[:2])

@@ -124,7 +124,7 @@ def test_a_store_that_cannot_write_stops_and_comes_back_when_there_is_room(disk:
         last = [line for line in full.process.log.read_text().splitlines() if " CRITICAL " in line]
         assert len(last) == 1
         assert "the store stops because its engine cannot write: " in last[0]
-        assert "No space left on device" in last[0]
+        assert "No space left on device" in last[0] or "disk is full" in last[0]  # RocksDB, SQLite
         no_traceback(cluster)
         disk.resize(2048)
         cluster.restart_store(SMALL)

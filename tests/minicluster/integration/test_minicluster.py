@@ -276,7 +276,7 @@ def test_a_child_that_cannot_start_says_why(tmp_path: Path) -> None:
 def test_data_of_another_cluster_is_not_touched(tmp_path: Path) -> None:
     with MiniCluster(stores=1, data_dir=tmp_path):
         pass
-    assert (tmp_path / "store-0" / "db").is_dir()  # a folder that was given stays
+    assert (tmp_path / "store-0" / "db").exists()  # a folder that was given stays
     shutil.rmtree(tmp_path / "pd-0")
     with pytest.raises(ClusterError, match=r"store-0: the data is from cluster \d+"):
         MiniCluster(stores=1, data_dir=tmp_path).start()

@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import os
 import re
 from contextlib import closing
 from urllib.parse import urlsplit
@@ -15,6 +16,10 @@ from releases import RELEASED, unpacked
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import Playground
 from ycsbpy.cluster.ports import is_free
+from ycsbpy.errors import ClusterError
+from ycsbpy.minicluster.store.engine_choice import has_rocksdb
+
+with_rocksdb = pytest.mark.skipif(not has_rocksdb(), reason="rocksdict is not installed")
 
 SIZES = ("-P", "workloada", "-p", "recordcount=20", "-p", "fieldcount=2", "-p", "fieldlength=40")
 
@@ -58,6 +63,7 @@ def is_served(address, method, path):
         return True
 
 
+@with_rocksdb
 def test_the_data_of_the_first_release(tmp_path):
     with Playground(kv=1, backend="minicluster", data_dir=unpacked("31b200c", "playground", tmp_path)) as playground:
         store = json.loads(ask(playground.endpoints[0], "GET", "/pd/api/v1/store/1")[1])
@@ -68,6 +74,7 @@ def test_the_data_of_the_first_release(tmp_path):
             assert "20 records" in command(playground, table, "verify", "data", *given)
 
 
+@with_rocksdb
 def test_the_data_of_the_second_release(tmp_path):
     with Playground(kv=1, backend="minicluster", data_dir=unpacked("aa55b3b", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", *SIZES, "-p", "dataintegrity=true", "--resume")
@@ -77,6 +84,7 @@ def test_the_data_of_the_second_release(tmp_path):
         assert "acknowledged" in command(playground, "strict", "verify", "data", "--log", log)
 
 
+@with_rocksdb
 def test_the_data_of_the_third_release(tmp_path):
     # Its store has ports that the system also gives to outgoing connections, which keep them for a minute.
     assert until(lambda: all(is_free("127.0.0.1", port) for port in (37160, 37180)), 120)
@@ -89,6 +97,7 @@ def test_the_data_of_the_third_release(tmp_path):
         assert "20 keys and its description" in command(playground, "economy", "drop", "economy", "--yes")
 
 
+@with_rocksdb
 def test_the_data_of_the_fourth_release(tmp_path):
     with Playground(kv=1, backend="minicluster", data_dir=unpacked("b1cd6dfe", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", "--resume")
@@ -99,6 +108,34 @@ def test_the_data_of_the_fourth_release(tmp_path):
         resume = ("load", str(tmp_path / "tokens.py"), "--resume")
         assert "value of api_token" in command(playground, "tokens", *resume, exit_code=2)
         assert "record 10" in command(playground, "tokens", *resume, "-p", "api_token=X-secret")
+
+
+def hide_rocksdb(monkeypatch, folder):
+    """New processes find no ``rocksdict``."""
+    (folder / "sitecustomize.py").write_text("import sys\nsys.modules['rocksdict'] = None\n")
+    monkeypatch.setenv("PYTHONPATH", str(folder), prepend=os.pathsep)
+
+
+def test_without_rocksdb_the_data_are_refused_and_untouched(tmp_path, monkeypatch):
+    def contents(folder):
+        return {path.relative_to(folder): path.is_file() and path.read_bytes() for path in folder.rglob("*")}
+
+    hide_rocksdb(monkeypatch, tmp_path)
+    data, original = (unpacked("b1cd6dfe", "playground", tmp_path / name) for name in ("data", "original"))
+    with pytest.raises(ClusterError, match="rocksdict"), Playground(kv=1, backend="minicluster", data_dir=data):
+        pass
+    assert contents(data) == contents(original)
+
+
+@pytest.mark.long
+def test_a_playground_on_sqlite_also_opens_where_rocksdb_is_installed(tmp_path, monkeypatch):
+    with monkeypatch.context() as first_start:
+        hide_rocksdb(first_start, tmp_path)
+        with Playground(kv=1, backend="minicluster", data_dir=tmp_path / "data") as playground:
+            command(playground, "plain", "load", *SIZES, "-p", "dataintegrity=true")
+    assert (tmp_path / "data/tikv-0/db").read_bytes().startswith(b"SQLite")
+    with Playground(kv=1, backend="minicluster", data_dir=tmp_path / "data") as playground:
+        assert "20 of 20 records" in command(playground, "plain", "verify", "data")
 
 
 @pytest.mark.long

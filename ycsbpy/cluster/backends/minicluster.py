@@ -1,7 +1,7 @@
 """The backend ``minicluster``: runs the embedded PD and TiKV stores. It is always available.
 
-The processes are started by command line, so this module does not import ``ycsbpy.minicluster``. Of a TiKV
-configuration file, only the supported settings are used; the user is told which ones are ignored.
+The processes are started by command line. Of a TiKV configuration file, only the supported settings are used; the
+user is told which ones are ignored.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from ycsbpy.cluster.backends.local_processes import Launch, ProcessBackend
 from ycsbpy.cluster.tikv import parse_size, read_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.minicluster import check_data_folder
 from ycsbpy.processes.child import OWNER_FD, READY_FD, python_environment
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ class MiniClusterBackend(ProcessBackend):
     name = "minicluster"
 
     def __init__(self, context: BackendContext) -> None:
+        check_data_folder(context.data)
         super().__init__(context)
         self._store_flags = _store_flags(context)
 

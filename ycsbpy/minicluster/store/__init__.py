@@ -1,1 +1,1 @@
-"""A store, TiKV in the small: replicas of Regions on one RocksDB, served over TiKV's own gRPC service."""
+"""A store, TiKV in the small: replicas of Regions on one key-value engine, served over TiKV's own gRPC service."""

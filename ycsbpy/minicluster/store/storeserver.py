@@ -20,7 +20,7 @@ from ycsbpy.minicluster.ondemand import serving_on_demand
 from ycsbpy.minicluster.rpc import Router, health_routes, server_options
 from ycsbpy.minicluster.store.admission import Admissions
 from ycsbpy.minicluster.store.collector import Collector
-from ycsbpy.minicluster.store.engine import RocksEngine
+from ycsbpy.minicluster.store.engine_choice import open_engine
 from ycsbpy.minicluster.store.health import HealthReporter
 from ycsbpy.minicluster.store.node import StoreNode, load_identity
 from ycsbpy.minicluster.store.options import RaftOptions
@@ -80,7 +80,7 @@ async def serve(options: StoreOptions) -> AsyncIterator[dict[str, Any]]:
         address = _bind(server, options)
         link = PdLink(options.pd, clock, region_heartbeat_s=options.region_heartbeat_s)
         stack.push_async_callback(link.close)
-        engine = _open_engine(options)
+        engine = open_engine(options.folder, sync=options.sync)
         stack.callback(engine.close)
         await link.connect(options.pd_timeout_s)
         identity = await load_identity(engine, link)
@@ -161,11 +161,3 @@ def _bind(server: aio.Server, options: StoreOptions) -> str:
     if port == 0:
         raise ClusterError(f"cannot listen on {address}: the port is in use, or this machine does not have the address")
     return f"{options.host}:{port}"
-
-
-def _open_engine(options: StoreOptions) -> RocksEngine:
-    try:
-        options.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-        return RocksEngine(options.folder / "db", sync=options.sync)
-    except Exception as error:  # noqa: BLE001  (rocksdict raises plain Exception)
-        raise ClusterError(f"cannot open the store's data in {options.folder}: {error}") from None
