@@ -14,7 +14,7 @@ from tidb_cluster import TiDB
 if TYPE_CHECKING:
     from servers import Server
 
-__all__ = ["DATABASES", "LOADED", "READ_KEYS", "READ_TABLE", "RECORDS", "Database"]
+__all__ = ["DATABASES", "LOADED", "READ_KEYS", "READ_TABLE", "RECORDS", "Database", "sysbench_login"]
 
 RECORDS = 10_000
 LOADED, READ_TABLE = "loaded", "readtable"
@@ -38,6 +38,13 @@ end
 _PGBENCH_SCRIPT = f"""\\set key random({_FIRST_KEY}, {_FIRST_KEY + RECORDS - 1})
 SELECT {_COLUMNS} FROM {READ_TABLE} WHERE YCSB_KEY = :key
 """
+
+
+def sysbench_login(server: Server) -> list[str]:
+    """The options with which sysbench reaches an SQL server."""
+    driver, database = ("mysql", "test") if server.database == "mysql" else ("pgsql", "postgres")
+    login = {"host": "127.0.0.1", "port": server.port, "user": "root", "db": database}
+    return [f"--db-driver={driver}", *(f"--{driver}-{name}={value}" for name, value in login.items())]
 
 
 class Database(ServerMeter):
@@ -102,7 +109,7 @@ class _MariaDB(Database):
     def read_command(self, clients: int, count: int) -> list[object]:
         script = self.server.folder / "read.lua"
         script.write_text(_SYSBENCH_SCRIPT)
-        place = ["--mysql-host=127.0.0.1", f"--mysql-port={self.server.port}", "--mysql-user=root", "--mysql-db=test"]
+        place = sysbench_login(self.server)
         return [self.tool, script, *place, f"--threads={clients}", f"--events={count}", "--time=0", "run"]
 
     def remove_loaded(self) -> None:
