@@ -31,7 +31,7 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
     from ycsbpy.commands import drop as dropping
 
     def confirm(question: str) -> None:
-        if not yes and not click.confirm(question, err=True):
+        if not click.confirm(question, err=True):
             raise RunError("nothing was deleted")
 
     def say(line: str) -> None:
@@ -41,4 +41,5 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
     if not yes and not (sys.stdin and sys.stdin.isatty()):
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
     with stopped_by_sigterm():
-        echo.show(str(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=confirm)))
+        ask = None if yes else confirm
+        echo.show(str(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=ask)))

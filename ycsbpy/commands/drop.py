@@ -8,7 +8,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.deletion import Deletion, Dropped
-from ycsbpy.tables.which_life import open_table
+from ycsbpy.tables.which_life import life_of, open_table
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ def drop(
     all_keys: bool = False,
     driver: DriverBase | None = None,
     say: Say = lambda _: None,
-    confirm: Callable[[str], None] = lambda _: None,
+    confirm: Callable[[str], None] | None = None,
 ) -> Dropped:
     """Delete the table of a configuration; with ``all_keys``, also what no benchmark seems to have written.
 
@@ -45,13 +45,24 @@ def drop(
     if isinstance(config, ConfigWithWorkload):
         config.check_drop()
     run_blocking(_check(database, say))
-    confirm(database.drop_question(all_keys=all_keys))
+    if confirm is not None:
+        confirm(run_blocking(_question(database, say, all_keys=all_keys)))
     return run_blocking(_drop(database, say, all_keys=all_keys))
 
 
 async def _check(database: Database, say: Say) -> None:
     async with database.found(say, may_start=False):
         await database.check_drop(say)
+
+
+async def _question(database: Database, say: Say, *, all_keys: bool) -> str:
+    """Only the database knows what a scenario owns."""
+    life = life_of(database.config)
+    if life.needs_proof and database.capabilities.own_tables is not None:
+        async with database.ready_to_drop(say) as (driver, config):
+            if (table := life.open_table(driver, config)) is not None:
+                return await life.drop_question(table)
+    return database.drop_question(all_keys=all_keys)
 
 
 async def _drop(database: Database, say: Say, *, all_keys: bool) -> Dropped:

@@ -1,6 +1,6 @@
 """What a database can do with the tables that a scenario names with ``tables=``.
 
-They are collections on MongoDB, and prefixes of keys on Redis. ``tables/scenario_tables.py`` decides which of them a
+They are collections on MongoDB, and prefixes of keys on Redis. ``tables/ownership.py`` decides which of them a
 load may fill and a drop may delete. Each method has a time limit, and raises ``ClusterError`` if the database fails.
 """
 
@@ -10,17 +10,32 @@ from abc import ABC, abstractmethod
 from bisect import bisect_right
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from enum import Enum, auto
+from enum import StrEnum, auto
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 
     from ycsbpy.drivers.sessions import Sessions
 
-__all__ = ["GUARD", "DatabaseObject", "Guard", "LoadLog", "OwnTables", "Purpose", "Rights", "ScriptRefusedError"]
+__all__ = [
+    "COMPUTED",
+    "GUARD",
+    "DatabaseObject",
+    "Definitions",
+    "Guard",
+    "Holdings",
+    "LoadLog",
+    "OwnTables",
+    "Purpose",
+    "Rights",
+    "ScriptRefusedError",
+]
+
+COMPUTED = "__computed__"
+"""In a text from a scenario's source code, this replaces each part that is known only at run time."""
 
 
 class ScriptRefusedError(NotSupportedError):
@@ -47,13 +62,38 @@ class DatabaseObject(NamedTuple):
         return f"the {self.kind} {self.reference}"
 
 
-class Purpose(Enum):
+class Definitions(NamedTuple):
+    """The existing objects that some statements name."""
+
+    created: Sequence[DatabaseObject] = ()
+    renamed: Sequence[DatabaseObject] = ()
+    """Those whose name the statements may give to an object that they do not create."""
+
+
+class Holdings(NamedTuple):
+    """What exists after a function of a scenario has run."""
+
+    tables: Sequence[str]
+    """Those of ``tables=`` that cannot be somebody else's."""
+    objects: Sequence[DatabaseObject]
+    """What else the scenario owns."""
+    replaceable: Sequence[DatabaseObject]
+    """What is left of ``Rights.replaceable``."""
+    of_before_run: Sequence[DatabaseObject] = ()
+    """What this call of ``before_run`` has created for the user."""
+
+
+class Purpose(StrEnum):
     """The functions of a scenario that may change the schema."""
 
     SCHEMA = auto()
     AFTER_LOAD = auto()
     BEFORE_RUN = auto()
     BEFORE_DROP = auto()
+
+    @property
+    def is_of_load(self) -> bool:
+        return self in (Purpose.SCHEMA, Purpose.AFTER_LOAD)
 
 
 @dataclass(slots=True)
@@ -67,9 +107,15 @@ class Rights:
     """Those of them that are proven to be the scenario's."""
     objects: Sequence[DatabaseObject]
     """What else the scenario has created, by its note."""
+    replaceable: Sequence[DatabaseObject]
+    """What the scenario has created, but does not own. Only its own statements may remove these objects."""
     say: Callable[[str], None]
+    foreign_serials: Collection[str] = ()
+    """The serial numbers of all tables that existed before the function, and were not the scenario's."""
+    mistaken: set[str] = field(default_factory=set)
+    """The references of the user's tables that a ``CREATE TABLE IF NOT EXISTS`` has met. The guard adds to these."""
     is_trusted: bool = False
-    """Whether they may also remove what is not proven to be the scenario's."""
+    """Whether they may also remove what is not proven to be the scenario's. A load never may."""
     advice: str = ""
     """How the user can allow that."""
     is_ready: bool = False
@@ -81,26 +127,23 @@ class Rights:
     """The same for this call."""
     note_sent: Callable[[], Awaitable[None]] | None = None
     """Stores ``sent``. Only ``after_load`` has it."""
+    note_planned: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
+    """Stores the names that statements are about to create, in case the command is killed. Only a load has it."""
 
 
 class Guard:
     """Checks the statements of one function, and learns what they create. This base class is for the databases
     without scripts, which create nothing but ``tables=``."""
 
-    checks_statements = False
     may_be_at_work = True
     """After a failure: whether the server may still work on a statement that was given up."""
 
     def __init__(self, rights: Rights) -> None:
         self.rights = rights
 
-    async def objects(self) -> Sequence[DatabaseObject]:
-        """What the scenario has now beside ``tables=``."""
-        return self.rights.objects
-
-    async def claimable_tables(self, *, has_failed: bool) -> Sequence[str]:
-        """Those of ``tables=`` that nobody else can have created while the function ran."""
-        return self.rights.names
+    async def holdings(self, *, has_failed: bool) -> Holdings:
+        """Call this after the function."""
+        return Holdings(self.rights.names, self.rights.objects, self.rights.replaceable)
 
 
 GUARD: ContextVar[Guard | None] = ContextVar("guard", default=None)
@@ -136,6 +179,8 @@ class OwnTables(ABC):
 
     noun: ClassVar[str] = "table"
     """What the database calls one of them."""
+    has_objects: ClassVar[bool] = False
+    """Whether a scenario can own more than ``tables=`` in this database."""
 
     @abstractmethod
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
@@ -150,6 +195,18 @@ class OwnTables(ABC):
         """The part of an identity that stays when the table is rebuilt. ``proven`` accepts it as the noted one."""
         return identity
 
+    async def serials(self) -> set[str]:
+        """The serial numbers of all tables, as far as the database shows them."""
+        return set()
+
+    def serial_of(self, identity: str) -> str:
+        """The part of an identity that stays when the table is renamed, and that no copy has; empty if unknown."""
+        return ""
+
+    async def database_name(self) -> str:
+        """Empty if databases have no names."""
+        return ""
+
     async def claim(self, names: Sequence[str]) -> dict[str, str]:
         """Return the identities of tables that did not exist before the scenario's schema was called. A database that
         needs no schema creates the tables here, or returns the identities that they will have."""
@@ -161,6 +218,14 @@ class OwnTables(ABC):
     async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Those of the noted objects that still exist."""
         return []
+
+    async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        """The objects that have the names of these now, whoever has created them."""
+        return []
+
+    async def definitions_in(self, texts: Sequence[str]) -> Definitions:
+        """Find what the statements among these texts create or rename, without sending them."""
+        return Definitions()
 
     async def other_notes(self, table: str, name: str) -> dict[str, str]:
         """The notes of this name that other tables have beside those of ``table``, if they can be listed."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
@@ -13,9 +14,19 @@ from ycsbpy.formats import Format
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["CreatedNote"]
+__all__ = ["CreatedNote", "Stage", "parse_object"]
 
 FORMAT = Format("note of a scenario's tables", key="format")
+
+
+class Stage(Enum):
+    """How far the schema has come."""
+
+    NONE = auto()
+    """It has failed, or its tables are being dropped."""
+    BEGUN = auto()
+    """Its load has not yet noted what it has created, and may have been killed."""
+    READY = auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,19 +34,23 @@ class CreatedNote:
     tables: Mapping[str, str] = field(default_factory=dict)
     """The identities of the tables of ``tables=``."""
     objects: Sequence[DatabaseObject] = ()
-    """What else the schema, ``after_load`` and ``before_run`` have created."""
-    is_ready: bool = False
-    """Whether the schema has ended without an error."""
-    is_unfinished: bool = False
-    """Whether a schema has begun, and its load has not lived to note what it has created."""
-    was_left_empty: bool = False
-    """Whether the last load has written nothing into ``tables``, so that it is no loss if they are empty."""
+    """What else the schema and ``after_load`` have created."""
+    stage: Stage = Stage.NONE
     lacks_objects: bool = False
     """Whether the load was that of a release before 0.6.0, which noted only ``tables``."""
-    may_replace: bool = False
-    """Whether ``dropdata`` has allowed the schema and ``after_load`` to replace what such a load has left."""
+    was_left_empty: bool = False
+    """Whether the last load has written nothing into ``tables``, so that it is no loss if they are empty."""
     sent: frozenset[str] | None = frozenset()
     """As ``Rights.sent_before``."""
+    mistaken: frozenset[str] = frozenset()
+    """As ``Rights.mistaken``, after the schema."""
+    checksums: Mapping[str, str] | None = field(default_factory=dict)
+    """Of the source code of ``schema`` and of ``after_load``, when these last ran. ``None`` in a note of a release
+    before 0.7.0, which may list objects of the user (``released_notes.py``)."""
+
+    @property
+    def is_ready(self) -> bool:
+        return self.stage is Stage.READY
 
     @classmethod
     def parse(cls, text: str, table: str) -> CreatedNote | None:
@@ -45,15 +60,13 @@ class CreatedNote:
             FORMAT.version_of(stored, f"table {printable(table)}")
             return cls(
                 tables={name: str(identity) for name, identity in stored["tables"].items()},
-                objects=tuple(
-                    DatabaseObject(*(str(each[member]) for member in DatabaseObject._fields))
-                    for each in stored.get("objects", ())
-                ),
-                is_ready=bool(stored.get("ready")),
-                is_unfinished=bool(stored.get("unfinished")),
+                objects=tuple(map(parse_object, stored.get("objects", ()))),
+                stage=_stage_of(stored),
+                # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
+                lacks_objects=not (stored.get("whole") or stored.get("replace")),
                 was_left_empty=bool(stored.get("empty")),
-                lacks_objects=not stored.get("whole"),
-                may_replace=bool(stored.get("replace")),
+                mistaken=frozenset(map(str, stored.get("mistaken", ()))),
+                checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
                 sent=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
@@ -61,9 +74,25 @@ class CreatedNote:
 
     def text(self) -> str:
         """The form in which it is stored."""
-        note = {**FORMAT.marker, "tables": self.tables, "objects": [each._asdict() for each in self.objects]}
-        note |= {"ready": self.is_ready, "unfinished": self.is_unfinished, "whole": not self.lacks_objects}
-        note["empty"] = self.was_left_empty
-        return json.dumps(
-            note | {"replace": self.may_replace, "sent": None if self.sent is None else sorted(self.sent)}
-        )
+        members = {
+            "tables": self.tables,
+            "objects": [each._asdict() for each in self.objects],
+            "ready": self.is_ready,
+            "unfinished": self.stage is Stage.BEGUN,
+            "whole": not self.lacks_objects,
+            "empty": self.was_left_empty,
+            "sent": None if self.sent is None else sorted(self.sent),
+            "mistaken": sorted(self.mistaken),
+            "checksums": self.checksums,
+        }
+        return json.dumps(FORMAT.marker | members)
+
+
+def parse_object(stored: Mapping[str, object]) -> DatabaseObject:
+    return DatabaseObject(*(str(stored[member]) for member in DatabaseObject._fields))
+
+
+def _stage_of(stored: Mapping[str, object]) -> Stage:
+    if stored.get("ready"):
+        return Stage.READY
+    return Stage.BEGUN if stored.get("unfinished") else Stage.NONE

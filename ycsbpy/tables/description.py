@@ -30,6 +30,7 @@ __all__ = [
     "DELETES",
     "DESCRIPTION",
     "DROPPING",
+    "EMPTIED",
     "INSERTS",
     "Description",
     "as_in_releases",
@@ -43,6 +44,8 @@ DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
 """The names of the notes that a table has only once."""
 CREATED = "created"
 """The name of the note about the tables that a scenario's load has created."""
+EMPTIED = "emptied"
+"""The name of the note that a run of a scenario has emptied its tables, or may have."""
 INSERTS = "inserts"
 """The name of the note about the inserts of runs. Further shards add their number."""
 

@@ -34,6 +34,8 @@ class Life:
 
     tables: Sequence[str] = ()
     """The tables that the workload names itself, whatever the property ``table`` is."""
+    has_schema = False
+    """Whether its load may create objects whose names do not depend on the property ``table``."""
     needs_proof = False
     """Whether its records cannot be looked up, so that a load has to prove that it is complete (``load_proof``)."""
     ordered_load: ScenarioLoad | None = None
@@ -110,6 +112,14 @@ class Life:
         """Name those of ``tables`` that a load has created. Raises ``UsageError`` if somebody else has one of them."""
         return ""
 
+    def schema_changes(self, table: Table) -> str:
+        """Say that the workload's schema is no longer that of its load; empty if it is, or if that is unknown."""
+        return ""
+
+    async def has_loaded_unnamed(self, table: Table) -> bool:
+        """Whether a load has created tables that neither the property ``table`` nor ``tables`` names."""
+        return False
+
     # -- drop
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
@@ -119,6 +129,10 @@ class Life:
     def drops_by_note(self, table: Table) -> bool:
         """Whether the note of the created tables says what a drop deletes, instead of a look at the keys."""
         return False
+
+    async def drop_question(self, table: Table) -> str:
+        """List what a drop by the note would delete and keep, and ask. Raises ``UsageError`` if it would be refused."""
+        return ""
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
         """Delete the data, as ``Catalog.drop`` does."""

@@ -77,6 +77,8 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
     elif state.condition is Condition.LOST:
         is_fatal = not may_miss(job, 1, 1)
         _report_or_raise(job, report, make_problem(Kind.TABLE_LOST, state.reason), is_fatal=is_fatal)
+    elif state.condition is Condition.CONSUMED:
+        report(make_problem(Kind.NOT_LOADED, state.reason))
     elif state.condition is not Condition.NOT_LOADED:
         if state.condition is Condition.INCOMPLETE:
             await _check_incomplete(job, report, driver, state, records)

@@ -1,4 +1,4 @@
-"""The life of a scenario's data. They are the keys of one table, or tables of its own (``scenario_tables``)."""
+"""The life of a scenario's data. They are the keys of one table, or tables of its own (``ownership``)."""
 
 from __future__ import annotations
 
@@ -18,11 +18,16 @@ from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.unmeasured import call_once
+from ycsbpy.tables.created_note import CreatedNote
 from ycsbpy.tables.description import CREATED, DESCRIPTION, DROPPING
+from ycsbpy.tables.emptied_note import note_end_of_load, note_end_of_run, note_start_of_run
 from ycsbpy.tables.life import Life
 from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
 from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
+from ycsbpy.tables.ownership import Inventory
+from ycsbpy.tables.scenario_drop import ScenarioDrop
 from ycsbpy.tables.scenario_keys import key_pattern
+from ycsbpy.tables.scenario_schema import altering, changed_functions, create_tables, wait_until_created
 from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 from ycsbpy.tables.state import Condition, state_of
 
@@ -53,6 +58,7 @@ class ScenarioLife(Life):
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
         self.tables = workload.tables
+        self.has_schema = bool(self._scenario.schema_steps) or self._config.has_after_load
         if isinstance(workload, ScenarioLoad) and workload.config.has_order:
             self.ordered_load = workload
 
@@ -80,20 +86,11 @@ class ScenarioLife(Life):
             return table
         may_note = table.keeps_notes
         table.keeps_notes &= self._workload.needs_load  # without a load, the database may be an application's
-        kind = ScenarioKeys if "keys" in capabilities.scenario_calls and not self.tables else ScenarioTables
         own = capabilities.own_tables(driver)
-        has_steps = bool(self._scenario._drop_steps)  # noqa: SLF001  ours
-        table.catalog = kind(
-            table.catalog,
-            own,
-            self.tables,
-            partial(drop_with_steps, self._scenario, self._config, driver) if has_steps else None,
-            keeps_notes=may_note,
-            has_load=self._workload.needs_load,
-            has_after_load=self._config.has_after_load,
-            names_vary=self._scenario._tables_function is not None,  # noqa: SLF001  ours
-            reloads=self._config.is_of_load and config.boolean("dropdata"),
-        )
+        inventory = Inventory(table.catalog, own, table.name, self._workload, keeps_notes=may_note)
+        has_keys = "keys" in capabilities.scenario_calls and not self.tables
+        kind = ScenarioKeys if has_keys else ScenarioTables
+        table.catalog = kind(inventory, ScenarioDrop(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
             table.read_log = own.load_log
         return table
@@ -109,8 +106,8 @@ class ScenarioLife(Life):
             is_new_load = not (job.drops or adds_records)
             if is_new_load and found and found.note.is_ready and found.ours and not await table.is_empty():
                 raise UsageError(
-                    f"an earlier load has filled {own.names_text(found.ours)}; -p dropdata=true loads anew, and "
-                    "--resume continues that load"
+                    f"an earlier load has filled {own.inventory.names_text(found.ours)}; -p dropdata=true loads "
+                    "anew, and --resume continues that load"
                 )
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
@@ -122,7 +119,7 @@ class ScenarioLife(Life):
         own, state = _own_tables(table), await state_of(table, config)
         if own is not None and state.ownership is not None and state.ownership.foreign:
             consequence = "so nothing is loaded; use another database, or run without a load"
-            raise await own.refusal(table.name, state.ownership, consequence)
+            raise await own.inventory.refusal(state.ownership, consequence)
         return state
 
     async def create_table(self, table: Table) -> None:
@@ -137,15 +134,14 @@ class ScenarioLife(Life):
             await own.own.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
-        scenario = self._scenario
-        has_own_objects = self.tables or scenario.schema_steps or self._config.has_after_load or scenario._resets  # noqa: SLF001
+        has_own_objects = self.tables or self.has_schema or self._scenario._resets  # noqa: SLF001  ours
         if own is None or not has_own_objects:
             if _is_first(job):
                 await schema()
         elif _is_first(job):
-            await own.create_with(self._workload.table, schema, say, is_alone=_is_alone(job))
+            await create_tables(own, schema, say, is_alone=_is_alone(job))
         else:
-            await own.wait_until_created(self._workload.table, say)
+            await wait_until_created(own.inventory, say)
 
     def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
         if self.ordered_load is not None:
@@ -155,10 +151,8 @@ class ScenarioLife(Life):
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         if not self._config.has_after_load:
             return
-        own, name, is_continued = _own_tables(table), self._workload.table, self._config.continues_load()
-        async with (
-            nullcontext() if own is None else own.altering(name, Purpose.AFTER_LOAD, say, is_continued=is_continued)
-        ):
+        own = _own_tables(table)
+        async with nullcontext() if own is None else altering(own.inventory, Purpose.AFTER_LOAD, say):
             await call_after_load(self._config, driver, say)
 
     async def check_resume(self, table: Table, config: Config) -> None:
@@ -177,7 +171,9 @@ class ScenarioLife(Life):
         shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
         if own is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
-                await own.watch_absent_tables(self._workload.table)
+                await own.inventory.watch_absent_tables()
+        if table is not None and self.tables and CREATED in table.notes and not (resets or table.is_cached):
+            await note_start_of_run(table)
         if not resets:
             return
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
@@ -188,7 +184,7 @@ class ScenarioLife(Life):
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
                 await self._check_reset(table, resets[0].name)
-            async with nullcontext() if own is None else own.altering(self._workload.table, Purpose.BEFORE_RUN, say):
+            async with nullcontext() if own is None else altering(own.inventory, Purpose.BEFORE_RUN, say):
                 for step in resets:
                     say(f"before the run: {step.name} …")
                     result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
@@ -201,7 +197,7 @@ class ScenarioLife(Life):
         """Raise ``UsageError`` if a function of ``before_run`` that writes may reset the tables of somebody else."""
         own, ownership = _own_tables(table), (await state_of(table, self._config)).ownership
         if own is not None and ownership is not None and ownership.foreign:
-            reason = await own.why_foreign(table.name, ownership)
+            reason = await own.inventory.why_foreign(ownership)
             raise UsageError(
                 f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
@@ -210,10 +206,11 @@ class ScenarioLife(Life):
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_LAST_NOTE_S):
                 if (own := _own_tables(table)) is not None and CREATED not in table.notes:
-                    await own.restore_note(table.name)
-                    await own.claim_appeared(table.name)
+                    await own.inventory.restore_note()
+                    await own.inventory.claim_appeared()
                 if own is not None and self.tables and self._config.is_of_load and not table.is_lost:
-                    await own.note_emptiness(table.name)
+                    await note_end_of_load(table, own.inventory)
+                await note_end_of_run(table)
                 if table.is_lost and DESCRIPTION in table.known:
                     await _note_loss(table)
 
@@ -226,7 +223,26 @@ class ScenarioLife(Life):
 
     async def loaded_tables_text(self, table: Table) -> str:
         own, found = _own_tables(table), (await self._state_for_load(table, self._config)).ownership
-        return own.names_text(found.ours) if own is not None and found is not None and found.ours else ""
+        return own.inventory.names_text(found.ours) if own is not None and found is not None and found.ours else ""
+
+    def schema_changes(self, table: Table) -> str:
+        note = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
+        if note is None or not (changed := changed_functions(note, self._config)):
+            return ""
+        return (
+            f"the code of the scenario's {' and '.join(changed)} has changed since the load, so the database may lack "
+            "that change; load -p dropdata=true applies it"
+        )
+
+    async def has_loaded_unnamed(self, table: Table) -> bool:
+        if (own := _own_tables(table)) is None or self.tables:
+            return False
+        note = (await own.inventory.ownership()).note
+        return note.is_ready and bool(note.objects)
+
+    async def drop_question(self, table: Table) -> str:
+        own = _own_tables(table)
+        return "" if own is None else await own.dropper.question()
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
         return key_pattern(self._config, of_load=of_load)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.tables.description import EMPTIED
 from ycsbpy.tables.load_in_steps import added_steps_text, unfinished_steps_text
 from ycsbpy.tables.load_parts import PREFIX, first_missing
 from ycsbpy.tables.load_progress import stored_parts
@@ -19,8 +20,7 @@ from ycsbpy.tables.scenario_tables import ScenarioTables
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
-    from ycsbpy.tables.created_note import CreatedNote
-    from ycsbpy.tables.scenario_tables import Ownership
+    from ycsbpy.tables.ownership import Ownership
     from ycsbpy.tables.table import Table
 
 __all__ = ["Condition", "TableState", "state_of"]
@@ -35,6 +35,8 @@ class Condition(Enum):
     """Something is gone that a load has written."""
     INCOMPLETE = auto()
     COMPLETE = auto()
+    CONSUMED = auto()
+    """The load was complete, and the scenario's own runs may have deleted all rows, as those of a queue do."""
 
 
 class TableState(NamedTuple):
@@ -57,9 +59,9 @@ async def state_of(
     if not isinstance(catalog, ScenarioTables) or not catalog.names or not looks_at_tables:
         return state
     assert isinstance(config, LoadConfig)
-    ownership = await catalog.ownership(table.name)
+    ownership = await catalog.inventory.ownership()
     if ownership.foreign:
-        reason = await catalog.why_foreign(table.name, ownership)
+        reason = await catalog.inventory.why_foreign(ownership)
         if state.condition is not Condition.INCOMPLETE:  # a copy of incomplete tables is incomplete too
             state = TableState(Condition.FOREIGN, reason)
     elif ownership.has_note and config.scenario.load_step is not None and not table.is_cached:
@@ -106,19 +108,22 @@ async def _loss_of_tables(
     if ownership.missing:
         are_new = not ownership.note.tables.keys() & ownership.missing
         fact = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
-        return _lost(table, f"{fact} {table.catalog.names_text(ownership.missing)}")
+        return _lost(table, f"{fact} {table.catalog.inventory.names_text(ownership.missing)}")
     if state.condition is Condition.NOT_LOADED and not ownership.is_described:
         return TableState(
             Condition.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
         )
-    return await _loss_of_records(table, config, ownership.note) if state.condition is Condition.COMPLETE else None
+    return await _loss_of_records(table, config, ownership) if state.condition is Condition.COMPLETE else None
 
 
-async def _loss_of_records(table: Table, config: LoadConfig, note: CreatedNote) -> TableState | None:
+async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownership) -> TableState | None:
     """Look for the records of a complete load. A scenario with a reset may begin with empty tables."""
-    scenario, log = config.scenario, await table.load_log()
+    scenario, note, log = config.scenario, ownership.note, await table.load_log()
     was_filled = not (note.was_left_empty or note.lacks_objects)  # an earlier release has not noted that
     if was_filled and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
+        if EMPTIED in table.notes or ownership.is_of_release:  # the runs of a release have left no such note
+            reason = f"the tables are empty, probably because of an earlier run; {how_to_start_anew(table)}"
+            return TableState(Condition.CONSUMED, reason)
         return _lost(table, "the tables were emptied since their load")
     written = range(0) if log is None or not log.loaded else _written_records(table, config)
     if log is not None and (gone := sum(map(len, log.missing(written)))):

@@ -40,7 +40,7 @@ def actions(script, syntax):
         ("CREATE TEMP TABLE t (a int)", set()),
         ("ALTER TABLE t ADD FOREIGN KEY (a) REFERENCES u ON DELETE CASCADE", {"writes to table t"}),
         ("ALTER TABLE ONLY t DROP CONSTRAINT c", {"changes table t"}),
-        ("ALTER TABLE s.t RENAME TO u", {"changes table s.t", "creates table s.u"}),
+        ("ALTER TABLE s.t RENAME TO u", {"changes table s.t", "renames an object to table s.u"}),
         ("ALTER TABLE t RENAME a TO b", {"changes table t"}),
         ("ALTER TABLE t ATTACH PARTITION u DEFAULT", {"writes to table t", "changes table u"}),
         (
@@ -84,7 +84,8 @@ def test_statements_of_postgresql(script, expected):
         ("DELETE a FROM t a WHERE 1", {"deletes from table a", "deletes from table t"}),
         (
             "RENAME TABLE a TO b, c TO app.d",
-            {f"changes table {name}" for name in "ac"} | {"creates table b", "creates table app.d"},
+            {f"changes table {name}" for name in "ac"}
+            | {f"renames an object to table {name}" for name in ("b", "app.d")},
         ),
         ("INSERT IGNORE INTO app.t VALUES (1)", {"writes to table app.t"}),
         ("BEGIN NOT ATOMIC DROP TABLE t; END", {"drops table t"}),
@@ -139,7 +140,8 @@ def test_the_search_path_is_followed_or_unknown(setting, path):
         (r"SET standard_conforming_strings = off; SELECT 'a\''; DROP TABLE t; --'", POSTGRES, "", True),
         (r"SET standard_conforming_strings = off; SELECT 'a\\', '\d'", POSTGRES, "", False),
         (r"SET sql_mode = 'NO_BACKSLASH_ESCAPES'; DO 'a\'; DO '", MYSQL, "", True),
-        ("SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1'; DO 1", MYSQL, "", True),
+        ("SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1'; DO 1", MYSQL, "", False),
+        ("SET sql_log_bin = 0, unique_checks = 0; DO 1", MYSQL, "", True),
     ],
 )
 def test_some_statements_are_refused_whatever_exists(script, syntax, unusual_quotes, is_refused):

@@ -54,6 +54,15 @@ class MongoTables(OwnTables):
             if noted.get(name) == identity or (noted.get(name) == "" and identity.startswith(_WITHOUT_UUID))
         ]
 
+    async def serials(self) -> set[str]:
+        return set(map(_uuid_of, (await self._matching({})).values()))
+
+    def serial_of(self, identity: str) -> str:
+        return identity
+
+    async def database_name(self) -> str:
+        return self._database.name
+
     async def claim(self, names: Sequence[str]) -> dict[str, str]:
         """MongoDB would create a collection at the first insert, when nobody notes that any more."""
         present = await self.identities(names)
@@ -85,9 +94,11 @@ class MongoTables(OwnTables):
     async def _listed(self, names: Sequence[str]) -> dict[str, Document]:
         if not names:
             return {}
+        return await self._matching({"name": {"$in": list(names)}})
 
+    async def _matching(self, condition: Document) -> dict[str, Document]:
         async def list_all() -> list[Document]:
-            cursor = await self._database.list_collections(filter={"name": {"$in": list(names)}})
+            cursor = await self._database.list_collections(filter=condition)
             return [dict(found) async for found in cursor]
 
         return {found["name"]: found for found in await self._catalog.ask(list_all)}

@@ -36,7 +36,7 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-__all__ = ["MysqlObjects", "only_mark"]
+__all__ = ["MysqlObjects"]
 
 _MARK = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
 _VIEW = "a view"
@@ -83,12 +83,6 @@ class _ForeignKey(NamedTuple):
     table: str
     target: str
     """Both tables are quoted, with their schemas."""
-
-
-def only_mark(identity: str) -> str:
-    """The identity without the signs that an ``ALTER`` changes, unless it has no other."""
-    mark = _Signs.parse(identity).mark
-    return mark if _MARK.fullmatch(mark) else identity
 
 
 class MysqlObjects(Objects):
@@ -169,6 +163,28 @@ class MysqlObjects(Objects):
 
     def _reference(self, schema: str, name: str) -> str:
         return f"{self.dialect.quoted(schema)}.{self.dialect.quoted(name)}"
+
+    def is_same_name(self, family: str, first: str, second: str) -> bool:
+        if family in ("table", "schema"):
+            return self.dialect.folded(first) == self.dialect.folded(second)
+        return first.lower() == second.lower()
+
+    async def serials(self) -> set[str]:
+        """TiDB's query takes no pattern, and finds nothing. But TiDB has no routines that could hide a rename."""
+        return set((await self._numbers("%")).values())
+
+    def serial_of(self, identity: str) -> str:
+        signs = _Signs.parse(identity)
+        return "" if signs.mark == _VIEW else signs.number
+
+    def lasting_identity(self, identity: str) -> str:
+        """The identity without the signs that an ``ALTER`` changes, unless it has no other."""
+        mark = _Signs.parse(identity).mark
+        return mark if _MARK.fullmatch(mark) else identity
+
+    async def body_of(self, routine: DatabaseObject) -> str:
+        rows = await self.rows(_LISTS["function"], routine.schema)
+        return next((body for kind, name, *_, body in rows if (kind.lower(), name) == (routine.kind, routine.name)), "")
 
     async def same(self, noted: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}

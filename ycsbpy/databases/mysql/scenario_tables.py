@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mysql.objects import MysqlObjects, only_mark
+from ycsbpy.databases.mysql.objects import MysqlObjects
 from ycsbpy.databases.sql.schema.objects import name_parts
 from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, ask_as_client
 
@@ -19,9 +19,6 @@ __all__ = ["MysqlTables"]
 
 class MysqlTables(SqlTables):
     _objects_class = MysqlObjects
-
-    def lasting_identity(self, identity: str) -> str:
-        return only_mark(identity)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         """MariaDB would keep a table that comes before one that refers to it."""

@@ -98,8 +98,18 @@ class PostgresObjects(Objects):
             rows = [fields for _, *fields in await self.rows(sql, listed)]
         return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]
 
+    async def serials(self) -> set[str]:
+        return {oid for (oid,) in await self.rows("SELECT oid::text FROM pg_class WHERE relkind NOT IN ('i', 't')")}
+
+    def serial_of(self, identity: str) -> str:
+        return identity.partition("/")[0]
+
+    async def body_of(self, routine: DatabaseObject) -> str:
+        rows = await self.rows("SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.serial_of(routine.identity))
+        return rows[0][0] if rows else ""
+
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
-        numbers = json.dumps([each.identity.partition("/")[0] for each in objects])
+        numbers = json.dumps([self.serial_of(each.identity) for each in objects])
         rows = await self.optional_rows("what depends on the tables", _DEPENDENTS, numbers)
         return [Dependent(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
 

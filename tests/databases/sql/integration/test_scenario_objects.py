@@ -47,9 +47,11 @@ def scenario_of(table, *schema, tables=("NAME",), **more):
     scenario = ycsbpy.Scenario(table, recordcount=2, tables=[name.replace("NAME", table) for name in tables])
 
     def sending(*texts):
+        texts = [text if callable(text) else text.replace("NAME", table) for text in texts]
+
         async def send(db):
             for text in texts:
-                text() if callable(text) else await db.sql(text.replace("NAME", table))
+                text() if callable(text) else await db.sql(text)
 
         return send
 
@@ -99,6 +101,8 @@ def as_noted_by_0_5_0(server, table):
     stored = json.loads(notes(server, table)["created"])
     note = {name: stored[name] for name in ("format", "tables", "ready", "unfinished")} | {"others": False}
     ask(server, table, lambda _, it: it.write("created", json.dumps(note)) if note["tables"] else it.delete("created"))
+    description = json.loads(notes(server, table)[""]) | {"version": "0.5.0"}
+    ask(server, table, lambda _, it: it.write("", json.dumps(description)))
 
 
 @on_both

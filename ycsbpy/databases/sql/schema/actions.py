@@ -22,6 +22,8 @@ class Verb(Enum):
     MAY_CREATE = "tries to create"
     """With ``IF NOT EXISTS``, so its success does not prove that the object is new."""
     REPLACES = "replaces"
+    RENAMES_TO = "renames an object to"
+    """The action before this one has the old name."""
     DROPS = "drops"
     EMPTIES = "empties"
     DELETES = "deletes from"
@@ -156,9 +158,9 @@ class _Reader:
         takes_away = _TAKES_AWAY & outside or _TAKES_ROWS_IN_TIDB.intersection(pairwise(self._words[self._at :]))
         yield action._replace(verb=Verb.CHANGES) if takes_away else action
         if self._skip("set", "schema"):
-            yield action._replace(verb=Verb.CREATES, schema=self._identifier())
+            yield action._replace(verb=Verb.RENAMES_TO, schema=self._identifier())
         elif self._skip("rename") and (self._skip("to") or self._skip("as") or "to" not in outside):
-            renamed = self._named(Verb.CREATES, family)
+            renamed = self._named(Verb.RENAMES_TO, family)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
         elif family == "table" and (self._go_after("attach", "partition") or self._go_after("with", "table")):
             yield self._named(Verb.CHANGES, family)  # it would go with the first table, or lose its rows to it
@@ -169,7 +171,7 @@ class _Reader:
             while self._at < len(self._tokens):
                 yield self._named(Verb.CHANGES, "table")
                 self._go_after("to")
-                yield self._named(Verb.CREATES, "table")
+                yield self._named(Verb.RENAMES_TO, "table")
                 self._skip(",")
 
     def _delete(self) -> Iterator[Action]:

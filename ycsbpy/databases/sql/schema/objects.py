@@ -81,12 +81,36 @@ class Objects(ABC):
     ) -> list[DatabaseObject]:
         """At least the objects of these families, names and schemas. An empty name stands for all names."""
 
+    async def find_by_names(self, objects: Collection[DatabaseObject], database: str = "") -> list[DatabaseObject]:
+        """At least the objects with the kinds and names of these. ``database`` replaces an empty schema."""
+        if not objects:
+            return []
+        families, names = {family_of(each.kind) for each in objects}, {each.name for each in objects}
+        schemas = {each.name if each.kind == "schema" else each.schema or database or each.name for each in objects}
+        return list(dict.fromkeys(await self.find(families, names, schemas)))
+
+    def is_same_name(self, family: str, first: str, second: str) -> bool:
+        return first == second
+
+    @abstractmethod
+    async def serials(self) -> set[str]:
+        """As ``OwnTables.serials``."""
+
+    @abstractmethod
+    def serial_of(self, identity: str) -> str:
+        """As ``OwnTables.serial_of``."""
+
+    def lasting_identity(self, identity: str) -> str:
+        """As ``OwnTables.lasting_identity``."""
+        return identity
+
+    @abstractmethod
+    async def body_of(self, routine: DatabaseObject) -> str:
+        """The code of a function or a procedure; empty if the server does not show it."""
+
     async def find_again(self, objects: Collection[DatabaseObject]) -> dict[tuple[str, str], DatabaseObject]:
         """The objects that have the names of these now, by ``key_of``."""
-        if not objects:
-            return {}
-        families, names = {family_of(each.kind) for each in objects}, {each.name for each in objects}
-        found = await self.find(families, names, {each.schema or each.name for each in objects})
+        found = await self.find_by_names(objects)
         keys = set(map(key_of, objects))
         return {key_of(each): each for each in found if key_of(each) in keys}
 

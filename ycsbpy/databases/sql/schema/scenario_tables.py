@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_table import KeyTable
+from ycsbpy.databases.sql.schema.actions import family_of
+from ycsbpy.databases.sql.schema.definitions import find_definitions
 from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, drop_text, in_groups
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
 from ycsbpy.drivers.own_tables import LoadLog, OwnTables
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.objects import Objects
     from ycsbpy.databases.sql.sessions import SqlSession
-    from ycsbpy.drivers.own_tables import DatabaseObject, Guard, Rights
+    from ycsbpy.drivers.own_tables import DatabaseObject, Definitions, Guard, Rights
     from ycsbpy.drivers.sessions import Sessions
 
 __all__ = ["SqlTables", "ask_as_client"]
@@ -40,6 +42,7 @@ _INSERT_IF_ABSENT = re.compile(
 
 
 class SqlTables(OwnTables):
+    has_objects = True
     _objects_class: ClassVar[type[Objects]]
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
@@ -53,6 +56,18 @@ class SqlTables(OwnTables):
     async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         return await self._objects.same(noted, present)
 
+    def lasting_identity(self, identity: str) -> str:
+        return self._objects.lasting_identity(identity)
+
+    async def serials(self) -> set[str]:
+        return await self._objects.serials()
+
+    def serial_of(self, identity: str) -> str:
+        return self._objects.serial_of(identity)
+
+    async def database_name(self) -> str:
+        return (await self._objects.session_state()).database
+
     async def claim(self, names: Sequence[str]) -> dict[str, str]:
         await self._objects.add_marks((await self._objects.tables(names)).values())
         return await self.identities(names)
@@ -62,6 +77,24 @@ class SqlTables(OwnTables):
 
     async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         return await self._objects.still_there(noted)
+
+    async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        if not objects:
+            return []
+        return [
+            found
+            for found in await self._objects.find_by_names(objects, await self.database_name())
+            if any(self._is_named_like(found, each) for each in objects)
+        ]
+
+    def _is_named_like(self, found: DatabaseObject, wanted: DatabaseObject) -> bool:
+        family, is_same = family_of(found.kind), self._objects.is_same_name
+        parts = [(family, wanted.name, found.name), ("table", wanted.table, found.table)]
+        parts.append(("schema", wanted.schema, found.schema or wanted.schema))
+        return family == family_of(wanted.kind) and all(not name or is_same(of, name, its) for of, name, its in parts)
+
+    async def definitions_in(self, texts: Sequence[str]) -> Definitions:
+        return await find_definitions(texts, self._objects)
 
     async def other_notes(self, table: str, name: str) -> dict[str, str]:
         notes, about = await self._catalog.place_of_notes(table)

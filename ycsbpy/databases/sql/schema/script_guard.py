@@ -1,8 +1,7 @@
 """Checks a script as a whole before its first statement is sent, and learns what its statements create.
 
 A script may not leave the URL's database, and may not drop, empty or replace an object that exists and is not proven to
-be the scenario's. An object becomes the scenario's if a statement of the scenario has named it in a ``CREATE``, the
-server has not refused that statement, and the object did not exist before.
+be the scenario's. ``ledger.py`` knows whose each object is.
 """
 
 from __future__ import annotations
@@ -12,13 +11,15 @@ import hashlib
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import Verb, family_of
+from ycsbpy.databases.sql.schema.actions import Verb, unquoted
+from ycsbpy.databases.sql.schema.ledger import Ledger, Mention, Owner, mentions_of
 from ycsbpy.databases.sql.schema.objects import key_of, name_parts
-from ycsbpy.databases.sql.schema.script_reader import REMOVING, ScriptReader
-from ycsbpy.drivers.own_tables import Guard, Purpose, ScriptRefusedError
+from ycsbpy.databases.sql.schema.script_reader import CREATING, REMOVING, ScriptReader
+from ycsbpy.databases.sql.statements.scripts import tokens_of
+from ycsbpy.drivers.own_tables import Guard, Holdings, Purpose, ScriptRefusedError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from ycsbpy.databases.sql.schema.actions import Action
     from ycsbpy.databases.sql.schema.objects import Objects, SessionState
@@ -26,11 +27,8 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.scripts import Step
     from ycsbpy.drivers.own_tables import DatabaseObject, Rights
 
-    Targets = Sequence[tuple[Action, Statement]]
-
 __all__ = ["ScriptGuard"]
 
-_CREATING = frozenset({Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES})
 _ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
 """After these, nothing is left of what the object held."""
 _WITH_TABLES = frozenset({"database", "schema", "owned"})
@@ -41,8 +39,9 @@ _NOT_OURS = "which exists and is not proven to be this scenario's"
 class ScriptGuard(Guard):
     """The guard of one function on an SQL server. ``ScriptSession`` asks it about each text."""
 
-    checks_statements, may_be_at_work = True, False
+    may_be_at_work = False
     _state: SessionState
+    _ledger: Ledger
 
     def __init__(self, rights: Rights, objects: Objects) -> None:
         super().__init__(rights)
@@ -53,39 +52,99 @@ class ScriptGuard(Guard):
         self._single_reader: ScriptReader | None = None
         """For the statements outside of scripts, which share a connection."""
         self._routines: dict[str, Sequence[str]] = {}
-        self._ours: dict[tuple[str, str], DatabaseObject] = {}
-        self._others: set[tuple[str, str]] = set()
-        self._creations: list[tuple[Action, Statement]] = []
-        self._refused_creations: list[tuple[Action, Statement]] = []
+        self._owned_before: list[DatabaseObject] = []
+        self._refused_creations: list[Mention] = []
+        self._skipped_settings: set[str] = set()
         self._has_run_code = False
 
     # -- before a text is sent
 
     async def allowed(self, steps: Sequence[Step], *, is_script: bool) -> list[Statement]:
         """The statements of a text that are to be sent. Raises ``ScriptRefusedError`` if none may be sent."""
-        syntax = self._objects.dialect.syntax
+        syntax, purpose = self._objects.dialect.syntax, self.rights.purpose
         if self._single_reader is None:
-            self._state = await self._objects.session_state()
-            tables = (await self._objects.tables(self.rights.tables)).values()
-            noted = await self._objects.still_there(self.rights.objects)
-            self._ours = {key_of(each): each for each in (*noted, *tables)}
+            await self._open_ledger()
             self._single_reader = ScriptReader(syntax, self._state, self._routines)
         reader = ScriptReader(syntax, self._state, self._routines) if is_script else self._single_reader
         statements = [each for each in map(reader.read, steps) if not (is_script and each.is_about_notes)]
-        is_strict = is_script and self.rights.purpose is not Purpose.BEFORE_DROP
+        is_strict = is_script and purpose is not Purpose.BEFORE_DROP
         for statement in statements:
             if reason := (is_script and statement.objection) or self._way_out(statement, is_strict=is_strict):
                 raise _refusal(statement, f"{reason}; take that statement out", is_script=is_script)
-        targets = [(action, each) for each in statements for action in each.actions if action.verb is not Verb.WRITES]
-        found = await self._look([each for each in targets if is_script or _needs_look(*each)])
-        if self.rights.purpose is Purpose.BEFORE_DROP:
+        mentions = [mention for each in statements for mention in mentions_of(each)]
+        found = await self._ledger.look_up([each for each in mentions if self._needs_look(each, is_script=is_script)])
+        if purpose is Purpose.BEFORE_DROP:
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
-        for statement in statements if is_script or self.rights.purpose is not Purpose.BEFORE_RUN else ():
-            if reason := await self._harm(statement, found, is_strict=is_strict):
+        if purpose is Purpose.BEFORE_RUN and not is_script:
+            return statements
+        self._note_mistaken_tables(mentions, found)
+        for statement in statements:
+            reason = await self._harm(statement, found, is_strict=is_strict) or self._mistaken_write(statement, found)
+            if reason:
                 advice = "take that statement out, or drop the object yourself if nobody needs it" + self.rights.advice
                 raise _refusal(statement, f"{reason}; {advice}", is_script=is_script)
-            self._adopt(statement, found)
-        return statements
+        await self._note_planned(mentions)
+        return [each for each in statements if not self._skip_replication(each)]
+
+    async def _open_ledger(self) -> None:
+        rights, objects = self.rights, self._objects
+        self._state = await objects.session_state()
+        tables = await objects.tables(rights.tables)
+        self._owned_before = [*await objects.still_there(rights.objects), *tables.values()]
+        self._ledger = Ledger(objects, self._state.database, rights.foreign_serials)
+        self._ledger.assign(await objects.still_there(rights.replaceable), Owner.KEPT)
+        self._ledger.assign(self._owned_before, Owner.SCENARIO)
+
+    def _needs_look(self, mention: Mention, *, is_script: bool) -> bool:
+        """Whether it matters what exists before a statement. The success of a plain ``CREATE`` proves that its object
+        is new, unless its name can also mean another object, or a continued ``after_load`` repeats it."""
+        action = mention.action
+        if action.verb is Verb.WRITES:
+            return bool(self.rights.mistaken)
+        if is_script or action.verb is not Verb.CREATES:
+            return True
+        if action.family == "table" and self.rights.purpose is Purpose.AFTER_LOAD:
+            return True
+        return action.family == "function" or not action.name or not mention.placeholder().schema
+
+    def _skip_replication(self, statement: Statement) -> bool:
+        """Whether a statement is left out. A replica that misses the schema would stop at the first write."""
+        setting = statement.replication_setting
+        if not setting or statement.objection:
+            return False
+        if setting not in self._skipped_settings:
+            self._skipped_settings.add(setting)
+            self.rights.say(f"skipped the setting {setting.upper()}, which would disturb replication")
+        return True
+
+    def _note_mistaken_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
+        for mention in mentions:
+            if mention.action.verb is Verb.MAY_CREATE and mention.action.family == "table":
+                tables = self._ledger.targets(mention._replace(path=mention.path and mention.path[:1]), found)
+                self.rights.mistaken |= {each.reference for each in tables if not self._ledger.may_change(each)}
+
+    def _mistaken_write(self, statement: Statement, found: Sequence[DatabaseObject]) -> str:
+        """How a statement writes to a user's table that the scenario takes for its own; empty if it does not."""
+        if self.rights.is_trusted:
+            return ""
+        for mention in mentions_of(statement, (Verb.WRITES, Verb.DELETES)):
+            for target in self._ledger.targets(mention, found):
+                if target.reference in self.rights.mistaken:
+                    return (
+                        f"{mention.action.verb.value} {target}, {_NOT_OURS}, although the scenario tries to create it"
+                    )
+        return ""
+
+    async def _note_planned(self, mentions: Sequence[Mention]) -> None:
+        planned = [
+            each.placeholder()
+            for each in mentions
+            if each.action.verb in (*CREATING, Verb.RENAMES_TO) and each.action.name
+            if (each.action.table or each.action.name) not in self.rights.names
+            if not self._ledger.names_users_object(each)
+        ]
+        if planned and self.rights.note_planned is not None:
+            await self.rights.note_planned(planned)
 
     def _way_out(self, statement: Statement, *, is_strict: bool) -> str:
         """How a statement leaves the URL's database; empty if it does not. A single statement may name another one,
@@ -118,65 +177,77 @@ class ScriptGuard(Guard):
                 if (is_strict or action.family in _WITH_TABLES) and not is_trusted and action.verb in _ENDING:
                     return f"{action.verb.value} the {action.family} {action.name}, whose origin ycsbpy cannot tell"
                 continue
-            for target in self._targets(action, statement, found):
-                if not self._is_ours(target) and not (is_trusted and target.kind != "schema"):
+            for target in self._ledger.targets(Mention(action, statement.path), found):
+                is_allowed = self._ledger.may_change(target) or (is_trusted and target.kind != "schema")
+                if not is_allowed and not await self._repeats_routine(action, statement, target):
                     return f"{action.verb.value} {target}, {_NOT_OURS}"
                 if not is_trusted and (victim := await self._taken_along(action, target)):
                     return f"{action.verb.value} {target}, and with it {victim}, {_NOT_OURS}"
         return ""
 
+    async def _repeats_routine(self, action: Action, statement: Statement, target: DatabaseObject) -> bool:
+        """Whether ``CREATE OR REPLACE`` gives a routine the code that it has already. Its owner stays the same."""
+        if action.verb is not Verb.REPLACES or action.family != "function":
+            return False
+        syntax = self._objects.dialect.syntax
+        body, tokens = await self._objects.body_of(target), tokens_of(statement.step.text, syntax)
+        if not body:
+            return False
+        if self._is_mysql:
+            code = tokens_of(body, syntax)
+            return tokens[-len(code) :] == code
+        return body in map(unquoted, tokens)
+
     async def _taken_along(self, action: Action, target: DatabaseObject) -> str:
         """Something of somebody else that a cascade may reach."""
         if not action.cascades and not (self._is_mysql and target.kind == "schema" and action.verb in _ENDING):
             return ""
-        await self._look(self._creations)
-        ours = (await self._objects.find_again(self._ours.values())).values()
-        dependents = await self._objects.dependents(list(ours))
+        dependents = await self._objects.dependents(list(await self._ledger.present()))
         return next((each.text for each in dependents if each.is_foreign_key or action.verb is not Verb.EMPTIES), "")
 
     async def _is_needed_before_drop(self, statement: Statement, found: Sequence[DatabaseObject]) -> bool:
         """What only removes the scenario's objects is left to the drop, which removes all of them or none."""
         rights = self.rights
-        removals = [action for action in statement.actions if action.verb in REMOVING]
-        targets = [target for action in removals for target in self._targets(action, statement, found)]
+        removals = mentions_of(statement, REMOVING)
+        targets = [target for each in removals for target in self._ledger.targets(each, found)]
         if rights.is_trusted:
             return True
-        if targets and all(map(self._is_ours, targets)) and not statement.runs_code:
+        if targets and all(map(self._goes_with_drop, targets)) and not statement.runs_code:
             return False
         if rights.is_ready:  # it may take back what the schema has done to a table of somebody else
-            statement = statement._replace(actions=[each for each in removals if each.verb in _ENDING])
+            statement = statement._replace(actions=[each for each in statement.actions if each.verb in _ENDING])
             statement = statement._replace(builds_removal=False)
         if reason := await self._harm(statement, found, is_strict=not rights.is_ready):
             rights.say(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
-    def _adopt(self, statement: Statement, found: Sequence[DatabaseObject]) -> None:
-        """With ``dropdata``, a schema replaces what an earlier release has loaded without a note."""
-        if self.rights.purpose is not Purpose.BEFORE_RUN:
-            for action in statement.actions:
-                if action.verb in (Verb.DROPS, Verb.REPLACES):
-                    self._others -= set(map(key_of, self._targets(action, statement, found)))
+    def _goes_with_drop(self, found: DatabaseObject) -> bool:
+        return any(key_of(each) == key_of(found) or each.reference == found.parent for each in self._owned_before)
 
     # -- while its statements are sent
 
     async def sending(self, statement: Statement) -> None:
         """Call this before a statement is sent. The server may finish it although the command is killed."""
         self._has_run_code |= statement.runs_code
-        if self.rights.note_sent is not None and statement.verb in ("create", "alter"):
+        if self.rights.note_sent is None or statement.verb not in ("create", "alter"):
+            return
+        tables = [each for each in mentions_of(statement, CREATING) if each.action.family == "table"]
+        if not any(map(self._ledger.names_users_object, tables)):  # a continued load would take it for its own work
             self.rights.sent.add(_checksum(statement))
             await self.rights.note_sent()
 
     def succeeded(self, statement: Statement) -> None:
-        self._creations += _creations_of(statement)
+        self._ledger.record(mentions_of(statement), is_certain=not statement.runs_code)
 
     def failed(self, statement: Statement, *, is_certain: bool, is_script: bool) -> None:
         """Unless it ``is_certain`` that the statement has done nothing, it has created those of its objects that are
         known to have been absent before it."""
         if is_certain and not statement.runs_code:
             self.rights.sent.discard(_checksum(statement))
-            self._refused_creations += _creations_of(statement)
+            self._refused_creations += mentions_of(statement, CREATING)
         else:
-            self._creations += [each for each in _creations_of(statement) if is_script or _needs_look(*each)]
+            looked_up = [each for each in mentions_of(statement) if self._needs_look(each, is_script=is_script)]
+            self._ledger.record(looked_up, is_certain=False)
             self._has_run_code = True
         self.may_be_at_work |= not is_certain
 
@@ -186,102 +257,56 @@ class ScriptGuard(Guard):
 
     async def meets_own_work(self, statement: Statement) -> bool:
         """Whether the object that such a statement has met is the one that it has created then."""
-        creations = _creations_of(statement)
-        found = await self._look(creations)
+        ledger, creations = self._ledger, mentions_of(statement, CREATING)
+        found = await ledger.look_up(creations)
         if self.rights.sent_before is None:  # then at least an index must be on the table that the statement names
-            return all(self._targets(action, statement, found) for action, _ in creations if action.family == "index")
-        if len(targets := [target for each in creations for target in self._targets(*each, found)]) == 1:
-            self._ours[key_of(targets[0])] = targets[0]  # that call may have been killed before it could note it
+            return all(ledger.targets(each, found) for each in creations if each.action.family == "index")
+        if len(targets := [target for each in creations for target in ledger.targets(each, found)]) == 1:
+            ledger.assign(targets, Owner.NEW)  # that call may have been killed before it could note it
         return True
 
     # -- after the function
 
-    async def objects(self) -> Sequence[DatabaseObject]:
+    async def holdings(self, *, has_failed: bool) -> Holdings:
         if self._single_reader is None:
-            return self.rights.objects
-        await self.claimable_tables(has_failed=True)
-        tables = {each.name for each in self._ours.values() if each.name}  # their indexes and triggers go with them
-        await self._look([(action, each) for action, each in self._creations if action.table not in tables])
-        named = {key_of(each) for each in (await self._objects.tables(self.rights.names)).values()}
-        references = {each.reference for each in self._ours.values()}
-        alone = (each for each in self._ours.values() if each.kind == "table" or each.parent not in references)
-        ours = [each for each in alone if key_of(each) not in named]
-        old = set(map(key_of, await self._objects.still_there(self.rights.objects)))
-        present = await self._objects.find_again(ours)
-        if await self._objects.add_marks(each for key, each in present.items() if key not in old):
-            present = await self._objects.find_again(ours)
-        return [present[key_of(each)] for each in ours if key_of(each) in present]
+            return await super().holdings(has_failed=has_failed)
+        named = await self._objects.tables(self.rights.names)
+        tables = {name: each for name, each in named.items() if self._is_claimable(each, has_failed=has_failed)}
+        present = await self._ledger.present()
+        parents = {each.reference for each in (*present, *tables.values())}
+        named_keys = set(map(key_of, named.values()))
+        by_owner: dict[Owner, list[DatabaseObject]] = {owner: [] for owner in Owner}
+        for each, owner in present.items():
+            goes_with_parent = each.kind != "table" and each.parent in parents
+            if key_of(each) not in named_keys and not goes_with_parent and not self._may_be_swapped(each):
+                by_owner[owner].append(each)
+        owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.KEPT], by_owner[Owner.NEW]
+        if not self.rights.purpose.is_of_load:
+            return Holdings(list(tables), owned, kept, of_before_run=new)
+        if await self._objects.add_marks(new):
+            new = list((await self._objects.find_again(new)).values())
+        return Holdings(list(tables), [*owned, *new], kept)
 
-    async def claimable_tables(self, *, has_failed: bool) -> Sequence[str]:
-        """Code can create a table without naming it. So a table counts unless another is known to have made it."""
-        if self._single_reader is None:
-            return self.rights.names
-        claimable = []
-        for name, table in (await self._objects.tables(self.rights.names)).items():
-            is_known = key_of(table) in self._ours
-            is_created = self._is_named_by(self._creations, table) and key_of(table) not in self._others
-            is_foreign = key_of(table) in self._others or self._is_named_by(self._refused_creations, table)
-            if is_known or is_created or (not is_foreign and (self._has_run_code or not has_failed)):
-                self._ours[key_of(table)] = table
-                claimable.append(name)
-        return claimable
-
-    # -- whose an object is
-
-    async def _look(self, targets: Targets) -> list[DatabaseObject]:
-        """Find the objects that these actions name, and decide whose those are that were not seen before."""
-        if not targets:
-            return []
-        actions = [action for action, _ in targets]
-        schemas = {each.name if each.family == "schema" else each.schema or self._state.database for each in actions}
-        found = await self._objects.find({each.family for each in actions}, {each.name for each in actions}, schemas)
-        for each in found:
-            if key_of(each) not in self._ours and key_of(each) not in self._others:
-                if self._is_named_by(self._creations, each):
-                    self._ours[key_of(each)] = each
-                else:
-                    self._others.add(key_of(each))
-        return found
-
-    def _is_ours(self, found: DatabaseObject) -> bool:
-        if key_of(found) in self._ours:
-            return True
-        if not found.parent:
+    def _is_claimable(self, table: DatabaseObject, *, has_failed: bool) -> bool:
+        """Code can create a table of ``tables=`` without naming it. So it counts unless there is a sign against it."""
+        ledger = self._ledger
+        if self._may_be_swapped(table):
             return False
-        parent = found._replace(kind="table", name=found.table, reference=found.parent, table="")
-        is_new = key_of(parent) not in self._others and self._is_named_by(self._creations, parent)
-        return is_new or any(each.reference == found.parent for each in self._ours.values())
+        if (owner := ledger.owner_of(table)) is not None:
+            return owner in (Owner.NEW, Owner.SCENARIO)
+        if ledger.has_altered_users_table or any(ledger.may_mean(each, table) for each in self._refused_creations):
+            return False
+        return self._has_run_code or not has_failed
 
-    def _is_named_by(self, targets: Targets, found: DatabaseObject) -> bool:
-        return any(self._targets(action, statement, [found]) for action, statement in targets)
-
-    def _targets(self, action: Action, statement: Statement, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
-        """Those of the objects that an action may mean."""
-        schemas = (action.schema,) if action.schema else statement.path if action.name or action.table else None
-        return [
-            each
-            for each in found
-            if self._may_mean(action.name, each.name)
-            and self._may_mean(action.table, each.table)
-            and family_of(each.kind) == action.family
-            and (not each.schema or schemas is None or any(self._may_mean(one, each.schema) for one in schemas if one))
-        ]
-
-    def _may_mean(self, written: str, name: str) -> bool:
-        return not written or (written.lower() == name.lower() if self._is_mysql else written == name)
-
-
-def _creations_of(statement: Statement) -> list[tuple[Action, Statement]]:
-    return [(action, statement) for action in statement.actions if action.verb in _CREATING]
-
-
-def _needs_look(action: Action, statement: Statement) -> bool:
-    """Whether it matters what exists before a statement. The success of a plain ``CREATE`` proves that its object is
-    new, unless its name can also mean another object."""
-    if action.verb is not Verb.CREATES:
-        return action.verb in REMOVING or action.verb is Verb.MAY_CREATE
-    has_one_schema = bool(action.schema) or len(statement.path or ()) == 1
-    return action.family == "function" or not action.name or not has_one_schema
+    def _may_be_swapped(self, found: DatabaseObject) -> bool:
+        """Whether a routine may have put another table in the place of the scenario's, and no serial number tells."""
+        if not self._has_run_code or found.kind != "table" or self._objects.serial_of(found.identity):
+            return False
+        if self._ledger.owner_of(found) is Owner.NEW:
+            return False
+        lasting = self._objects.lasting_identity
+        earlier = (each for each in self._owned_before if key_of(each) == key_of(found))
+        return any(lasting(each.identity) != lasting(found.identity) for each in earlier)
 
 
 def _checksum(statement: Statement) -> str:

@@ -19,15 +19,16 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.databases.sql.statements.scripts import Step
 
-__all__ = ["REMOVING", "ScriptReader", "Statement"]
+__all__ = ["CREATING", "REMOVING", "ScriptReader", "Statement"]
 
+CREATING = frozenset({Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES})
 REMOVING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES, Verb.DELETES, Verb.CHANGES})
 _BLOCKS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
 _BEFORE_STATEMENT = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
 _REMOVING_WORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
 _ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
-_OF_REPLICATION = frozenset({"gtid_purged", "gtid_slave_pos", "master_log_file", "source_log_file"})
-"""mysqldump writes statements with these words."""
+_REPLICATION = re.compile(r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?=")
+"""mysqldump writes these settings for the restore of a whole server."""
 
 
 class Statement(NamedTuple):
@@ -44,6 +45,8 @@ class Statement(NamedTuple):
     objection: str
     """Why it must not be in a script, whatever the database has."""
     is_about_notes: bool
+    replication_setting: str
+    """The setting of replication that it changes, if any."""
 
 
 class ScriptReader:
@@ -86,6 +89,7 @@ class ScriptReader:
             builds_removal=builds_removal,
             objection=self._objection(tokens, words),
             is_about_notes=is_about_notes,
+            replication_setting=_replication_setting(words),
         )
         self._follow_settings(tokens, words)
         return statement
@@ -111,8 +115,8 @@ class ScriptReader:
     def _objection(self, tokens: Sequence[str], words: Sequence[str]) -> str:
         if any(token[0] in self._unusual_quotes and _ESCAPED_QUOTE.search(token) for token in tokens):
             return "has a backslash before a quote, and a setting leaves it unclear where that text ends"
-        if words[0] in ("set", "change") and not _OF_REPLICATION.isdisjoint(words):
-            return "changes the replication of the whole server"
+        if words[0] == "set" and "," in words and _replication_setting(words):
+            return "changes replication together with other settings"
         if words[0] == "flashback" and (words[1:2] == ["cluster"] or {"timestamp", "tso"} & set(words)):
             return "takes back the writes of others too"
         return ""
@@ -152,6 +156,13 @@ def _inner_statements(tokens: Sequence[str]) -> Iterator[Sequence[str]]:
             end = at
         elif at == 0 or tokens[at - 1].lower() in _BEFORE_STATEMENT:
             yield tokens[at:end]
+
+
+def _replication_setting(words: Sequence[str]) -> str:
+    if words[0] not in ("set", "change"):
+        return ""
+    found = _REPLICATION.search(" ".join(word for word in words if not _is_text(word)))
+    return found[1] if found else ""
 
 
 def _conditional(action: Action) -> Action:

@@ -1,0 +1,167 @@
+"""Follows who owns each object while one function of a scenario sends its statements.
+
+The first of these that knows an object decides:
+
+1. Its serial number in the server, which survives a rename and a rollback. MySQL does not always show one.
+2. Its name, if that was the name of a user's object. Such a name never becomes the scenario's.
+3. The last statement that created an object under this name, or gave this name to an object.
+4. The scenario's notes.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum, auto
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.sql.schema.actions import Verb, family_of
+from ycsbpy.databases.sql.schema.objects import key_of
+from ycsbpy.drivers.own_tables import DatabaseObject
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.databases.sql.schema.actions import Action
+    from ycsbpy.databases.sql.schema.objects import Objects
+    from ycsbpy.databases.sql.schema.script_reader import Statement
+
+__all__ = ["Ledger", "Mention", "Owner", "mentions_of"]
+
+
+class Owner(IntEnum):
+    """In case of doubt between two owners, the smaller one counts."""
+
+    USER = auto()
+    KEPT = auto()
+    """The object is the user's, but the scenario's statements may replace it (``Rights.replaceable``)."""
+    NEW = auto()
+    """The running function has created the object."""
+    SCENARIO = auto()
+
+
+class Mention(NamedTuple):
+    """An action, with the schemas in which the server looks for its name; ``None`` if these are not known."""
+
+    action: Action
+    path: tuple[str, ...] | None
+
+    def placeholder(self) -> DatabaseObject:
+        """An object of which only the name is known."""
+        action, schema = self.action, self.action.schema
+        if not schema and self.path is not None and len(self.path) == 1:
+            schema = self.path[0]
+        return DatabaseObject(action.family, schema, action.name, action.name, "", action.table)
+
+
+def mentions_of(statement: Statement, verbs: Iterable[Verb] = Verb) -> list[Mention]:
+    return [Mention(action, statement.path) for action in statement.actions if action.verb in verbs]
+
+
+class Ledger:
+    def __init__(self, objects: Objects, database: str, foreign_serials: Iterable[str]) -> None:
+        self._objects, self._database = objects, database
+        self._by_serial = dict.fromkeys(foreign_serials, Owner.USER)
+        self._known: dict[tuple[str, str], tuple[DatabaseObject, Owner]] = {}
+        """The objects of the notes, and those that were found before a statement had created them."""
+        self._history: list[tuple[Mention, Owner | None]] = []
+        """The owner of a name after each statement; ``None`` if the name has become free."""
+        self.has_altered_users_table = False
+        """Such an ``ALTER`` may also have renamed the table, in a clause that ``actions.py`` does not read."""
+
+    def assign(self, objects: Iterable[DatabaseObject], owner: Owner) -> None:
+        for each in objects:
+            self._known[key_of(each)] = each, owner
+            self._remember_serial(each, owner)
+
+    def _remember_serial(self, found: DatabaseObject, owner: Owner) -> None:
+        if serial := self._objects.serial_of(found.identity):
+            self._by_serial[serial] = owner
+
+    async def look_up(self, mentions: Sequence[Mention]) -> list[DatabaseObject]:
+        """Find the objects with these names. An object of unknown origin is the user's from now on."""
+        found = await self._objects.find_by_names([mention.placeholder() for mention in mentions], self._database)
+        for each in found:
+            owner = self.owner_of(each)
+            if owner in (None, Owner.USER):
+                self.assign([each], Owner.USER)
+            else:
+                self._remember_serial(each, owner)
+        return found
+
+    def owner_of(self, found: DatabaseObject) -> Owner | None:
+        """``None`` if the origin of the object is unknown."""
+        if owner := self._by_serial.get(self._objects.serial_of(found.identity)):
+            return owner
+        _, owner = self._known.get(key_of(found), (None, None))
+        if owner is Owner.USER:
+            return owner
+        return self._owner_by_history(found, owner)
+
+    def _owner_by_history(self, found: DatabaseObject, at_start: Owner | None) -> Owner | None:
+        return next((owner for mention, owner in reversed(self._history) if self.may_mean(mention, found)), at_start)
+
+    def may_change(self, found: DatabaseObject) -> bool:
+        """Whether statements may remove an object. An index or a trigger follows its table."""
+        owners = {self.owner_of(found)}
+        if found.parent:
+            owners |= {owner for each, owner in self._known.values() if each.reference == found.parent}
+            owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
+        return bool(owners - {None, Owner.USER})
+
+    def record(self, mentions: Sequence[Mention], *, is_certain: bool) -> None:
+        """Follow the actions of one statement. Unless that ``is_certain``, any of them may have happened, in any order.
+        All names but those of a certain ``CREATE`` must have been looked up before the statement."""
+        changed = [self._owner_of_name(each) for each in mentions if each.action.verb is Verb.CHANGES]
+        for position, mention in enumerate(mentions):
+            verb, is_table = mention.action.verb, mention.action.family == "table"
+            if verb is Verb.CREATES and is_certain:
+                self._history.append((mention, Owner.NEW))
+            elif verb in (Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES):
+                self._history.append((mention, self._tracked_owner(mention) or Owner.NEW))
+            elif verb is Verb.RENAMES_TO:
+                source = mentions[position - 1]
+                owners = [self._owner_of_name(source), self._tracked_owner(mention)]
+                if is_certain:
+                    self._history.append((source, None))
+                else:
+                    owners += changed
+                self._history.append((mention, min(filter(None, owners), default=Owner.NEW)))
+            elif verb is Verb.DROPS and is_table and is_certain:
+                self._history.append((mention, None))
+            elif verb is Verb.CHANGES and is_table and Owner.USER in changed:
+                self.has_altered_users_table = True
+
+    def _owner_of_name(self, mention: Mention) -> Owner | None:
+        return Owner.USER if self.names_users_object(mention) else self._tracked_owner(mention)
+
+    def names_users_object(self, mention: Mention) -> bool:
+        return Owner.USER in self._known_owners(mention)
+
+    def _tracked_owner(self, mention: Mention) -> Owner | None:
+        """The owner of a name by the notes and the statements alone."""
+        at_start = min(self._known_owners(mention) - {Owner.USER}, default=None)
+        return self._owner_by_history(mention.placeholder(), at_start)
+
+    def _known_owners(self, mention: Mention) -> set[Owner]:
+        return {owner for each, owner in self._known.values() if self.may_mean(mention, each)}
+
+    async def present(self) -> dict[DatabaseObject, Owner]:
+        """The existing objects that statements may change, with their present names and identities."""
+        names = [each for each, owner in self._known.values() if owner is not Owner.USER]
+        names += [mention.placeholder() for mention, _ in self._history]
+        owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
+        return {each: owner for each, owner in owners.items() if owner is not None and owner is not Owner.USER}
+
+    def targets(self, mention: Mention, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
+        return [each for each in found if self.may_mean(mention, each)]
+
+    def may_mean(self, mention: Mention, found: DatabaseObject) -> bool:
+        action, is_same = mention.action, self._objects.is_same_name
+        if action.name and not is_same(action.family, action.name, found.name):
+            return False
+        if family_of(found.kind) != action.family or (action.table and not is_same("table", action.table, found.table)):
+            return False
+        if action.schema and found.schema:
+            return is_same("schema", action.schema, found.schema)
+        if not found.schema or mention.path is None or not (action.name or action.table):
+            return True
+        return any(is_same("schema", schema, found.schema) for schema in mention.path)

@@ -1,0 +1,138 @@
+"""Collects the statements of a scenario's functions from their source code.
+
+The functions are not called, because a schema may do anything, such as start a migration tool. So the result is an
+estimate. It has the literals of a function, and follows its names to constants, to helper functions in the same folder,
+and to files of SQL or JSON.
+"""
+
+from __future__ import annotations
+
+import ast
+import hashlib
+import inspect
+import json
+import re
+from contextlib import suppress
+from pathlib import Path
+from types import FunctionType, ModuleType
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.own_tables import COMPUTED
+from ycsbpy.scenario.script import file_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from ycsbpy.scenario.definition import Step
+
+__all__ = ["checksum_of", "texts_of"]
+
+_FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
+_MOST_BYTES = 16 << 20
+_DEFINITION = re.compile(r"\b(create|alter|rename)|\.sql\b", re.IGNORECASE)
+_WORD_OR_COMMENT = re.compile(r"--[^\n]*|#\s[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
+"""The group is empty for a comment. MySQL runs the comments with an exclamation mark."""
+
+
+def texts_of(steps: Iterable[Step]) -> list[str]:
+    """The texts in the order of the source code. A function whose source is not available has none."""
+    return [text for step in steps for text in _Collector(Path(file_of(step.function)).parent).of_value(step.function)]
+
+
+def checksum_of(steps: Iterable[Step]) -> str:
+    """A checksum that ignores comments, layout and the names of variables; empty if there are no texts."""
+    words = [word for text in texts_of(steps) for word in _WORD_OR_COMMENT.findall(text) if word]
+    return hashlib.sha256(json.dumps(words).encode()).hexdigest()[:12] if words else ""
+
+
+class _Collector:
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._seen: set[int] = set()
+
+    def of_value(self, value: object) -> Iterator[str]:
+        if isinstance(value, Path):
+            yield from self._of_files(value)
+        elif isinstance(value, str):
+            yield value
+            if _FILE_NAME.fullmatch(value):
+                yield from self._of_files(Path(value))
+        elif isinstance(value, int | bytes):
+            yield repr(value)
+        elif id(value) not in self._seen:
+            self._seen.add(id(value))
+            if isinstance(value, FunctionType):
+                yield from self._of_function(inspect.unwrap(value))
+            elif isinstance(value, dict):
+                yield from (text for pair in value.items() for item in pair for text in self.of_value(item))
+            elif isinstance(value, list | tuple):
+                yield from (text for item in value for text in self.of_value(item))
+
+    def _of_files(self, path: Path) -> Iterator[str]:
+        """The name may be a pattern, and the file may be in a subfolder whose name the code joins to it."""
+        if not _FILE_NAME.fullmatch(path.name):
+            return
+        with suppress(OSError, ValueError):
+            folder = (self._folder / path).parent
+            for file in sorted(folder.glob(path.name)) or sorted(folder.glob(f"*/{path.name}")):
+                if file.is_file() and file.stat().st_size <= _MOST_BYTES:
+                    yield file.read_text(encoding="utf-8", errors="replace")
+
+    def _of_function(self, function: FunctionType) -> Iterator[str]:
+        file = Path(file_of(function))
+        if self._folder not in (file.parent, file.parent.parent):
+            return
+        try:
+            source = inspect.getsource(function)
+            tree = ast.parse(f"if True:\n{source}" if source[0].isspace() else source)
+            variables = {**function.__globals__, **inspect.getclosurevars(function).nonlocals}
+        except (OSError, SyntaxError, TypeError, ValueError):
+            return
+        for name in (*function.__code__.co_varnames, *function.__code__.co_cellvars):
+            variables.pop(name, None)
+        definitions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
+        if definition := next(definitions, None):
+            for statement in definition.body:
+                yield from self._of_node(statement, variables)
+
+    def _of_node(self, node: ast.AST, variables: Mapping[str, object]) -> Iterator[str]:
+        children: Iterable[ast.AST] = ast.iter_child_nodes(node)
+        match node:
+            case ast.Expr(value=ast.Constant()):  # a docstring
+                return
+            case ast.Constant(value=value):
+                yield from self.of_value(value)
+            case ast.JoinedStr(values=parts):
+                yield _joined_text(node, variables)
+                children = [part.value for part in parts if isinstance(part, ast.FormattedValue)]
+            case ast.BinOp(op=ast.Add()):
+                yield _joined_text(node, variables)
+            case ast.Name(id=name):
+                yield from self._of_variable(name, variables.get(name))
+            case ast.Attribute(value=ast.Name(id=owner), attr=name) if isinstance(variables.get(owner), ModuleType):
+                yield from self._of_variable(name, vars(variables[owner]).get(name))
+        for child in children:
+            yield from self._of_node(child, variables)
+
+    def _of_variable(self, name: str, value: object) -> list[str]:
+        """A variable that is neither a constant nor a definition may be state, such as a counter."""
+        texts = list(self.of_value(value))
+        if name.isupper() or callable(value) or any(map(_DEFINITION.search, texts)):
+            return texts
+        return []
+
+
+def _joined_text(node: ast.expr, variables: Mapping[str, object]) -> str:
+    """The value of an f-string or a concatenation, as far as it is constant."""
+    match node:
+        case ast.Constant(value=str(text)):
+            return text
+        case ast.Name(id=name) if isinstance(variables.get(name), str):
+            return str(variables[name])
+        case ast.FormattedValue(value=value):
+            return _joined_text(value, variables)
+        case ast.JoinedStr(values=parts):
+            return "".join(_joined_text(part, variables) for part in parts)
+        case ast.BinOp(left=left, op=ast.Add(), right=right):
+            return _joined_text(left, variables) + _joined_text(right, variables)
+    return COMPUTED

@@ -1,0 +1,44 @@
+"""Notes why a scenario's tables may be empty, so that the next run can tell a consumed queue from lost data."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.formats import Format
+from ycsbpy.tables.description import EMPTIED
+
+if TYPE_CHECKING:
+    from ycsbpy.tables.ownership import Inventory
+    from ycsbpy.tables.table import Table
+
+__all__ = ["note_end_of_load", "note_end_of_run", "note_start_of_run"]
+
+_TEXT = json.dumps(Format("note of emptied tables", key="format").marker)
+_LOOK_S = 5.0
+
+
+async def note_start_of_run(table: Table) -> None:
+    """The note is written in advance, because the run may be killed."""
+    await table.write(EMPTIED, _TEXT)
+
+
+async def note_end_of_run(table: Table) -> None:
+    """Keep the note only if the tables are empty. Raises ``ClusterError`` and ``TimeoutError``."""
+    if EMPTIED not in table.written or table.is_lost:
+        return
+    async with asyncio.timeout(_LOOK_S):
+        if not await table.is_empty():
+            await table.delete(EMPTIED)
+        if await table.is_empty():  # another load generator may have deleted the note, or the last row just now
+            await table.write(EMPTIED, _TEXT)
+
+
+async def note_end_of_load(table: Table, inventory: Inventory) -> None:
+    if EMPTIED in table.notes:
+        await table.delete(EMPTIED)
+    note = await inventory.stored_note()
+    if note is not None and note.is_ready and note.was_left_empty != await table.is_empty():
+        await inventory.write(replace(note, was_left_empty=not note.was_left_empty))

@@ -1,0 +1,74 @@
+"""The note about the objects that a scenario may have created, but does not own. A drop keeps and names them.
+
+These objects outlive a drop, and a sweep meets them under other values of ``table``. So the note is stored under a name
+that depends only on the scenario's name.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from enum import Enum
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import DatabaseObject, Purpose
+from ycsbpy.formats import Format
+from ycsbpy.tables.created_note import parse_object
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.catalog import Catalog
+
+__all__ = ["Kept", "KeptNote", "Reason"]
+
+FORMAT = Format("note of kept objects", key="format")
+_NAME = "kept"
+
+
+class Reason(Enum):
+    """Why an object is kept. The note stores the names, and messages show the values."""
+
+    BEFORE_RUN = "which before_run has created"
+    UNLISTED = "which a load before version 0.6.0 may have created"
+    DOUBTFUL = "which may be yours: an earlier note does not prove that a load is the origin"
+    REPLACED = "which somebody has rebuilt or replaced since the load"
+    INTERRUPTED = "which an interrupted load may have created"
+
+    def allows(self, purpose: Purpose) -> bool:
+        """Whether the statements of such a function may drop, empty or replace the object."""
+        if self is Reason.DOUBTFUL:
+            return purpose is Purpose.BEFORE_RUN
+        return self in (Reason.BEFORE_RUN, Reason.UNLISTED)
+
+
+Kept = dict[DatabaseObject, Reason]
+
+
+class KeptNote:
+    def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
+        schema, dot, _ = table.rpartition(".")  # the notes are in the schema of the table
+        self._place = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
+        self._catalog, self._scenario, self._may_write = catalog, scenario, may_write
+        self._entries: Kept | None = None
+
+    async def read(self) -> Kept:
+        """Raises ``NotSupportedError`` if the note has a newer version."""
+        if self._entries is None:
+            self._entries = self._parse((await self._catalog.notes(self._place)).get(_NAME, ""))
+        return dict(self._entries)
+
+    def _parse(self, text: str) -> Kept:
+        try:
+            stored = json.loads(text)
+            FORMAT.version_of(stored, f"scenario {printable(self._scenario)}")
+            return {parse_object(each): Reason[each["reason"]] for each in stored["objects"]}
+        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+            return {}
+
+    async def write(self, entries: Kept) -> None:
+        if self._may_write and entries != await self.read():
+            if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
+                await self._catalog.write_note(self._place, _NAME, json.dumps({**FORMAT.marker, "objects": objects}))
+            else:
+                await self._catalog.delete_note(self._place, _NAME)
+        self._entries = dict(entries)

@@ -1,0 +1,245 @@
+"""Knows which objects of a database belong to a scenario.
+
+There is one rule: a scenario owns the tables of ``tables=`` that it has created, and whatever else its schema or
+``after_load`` has newly created. A rename or a move never changes the owner. Everything else belongs to the user.
+
+The note ``created`` has the identity of each owned object. ``scenario_schema.py`` adds objects to that note, and
+``scenario_drop.py`` deletes only those whose identity still matches.
+"""
+
+from __future__ import annotations
+
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import GUARD, Rights, ScriptRefusedError
+from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.tables.created_note import CreatedNote, Stage
+from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
+from ycsbpy.tables.kept_note import KeptNote, Reason
+from ycsbpy.tables.released_notes import implied_note, narrowed
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+
+    from ycsbpy.drivers.catalog import Catalog
+    from ycsbpy.drivers.own_tables import Guard, OwnTables, Purpose
+    from ycsbpy.scenario.workload import ScenarioWorkload
+    from ycsbpy.tables.kept_note import Kept
+
+__all__ = ["Inventory", "Ownership", "guarded", "listed"]
+
+
+@dataclass(frozen=True, slots=True)
+class Ownership:
+    """Which of a scenario's tables its load has created, by the note, and which exist in the database."""
+
+    note: CreatedNote
+    """By today's rule. An empty one if there is none."""
+    stored: CreatedNote | None
+    disowned: Kept
+    """The objects of the ``stored`` note that are not in ``note``."""
+    is_described: bool
+    """Whether a load of the scenario has come past its schema."""
+    present: Mapping[str, str]
+    """The identities of the scenario's tables that exist now."""
+    ours: Sequence[str]
+    """Those of them that are proven to be the created ones."""
+    missing: Sequence[str]
+    """The tables that must exist after the schema, and do not. A prefix of keys exists only with keys."""
+
+    @property
+    def foreign(self) -> list[str]:
+        return [name for name in self.present if name not in self.ours]
+
+    @property
+    def has_note(self) -> bool:
+        return self.stored is not None
+
+    @property
+    def is_of_release(self) -> bool:
+        """Whether a release before 0.7.0 has written the note."""
+        return self.stored is not None and self.stored.checksums is None
+
+
+class Inventory:
+    """Reads and writes the notes about a scenario's objects, and compares them with the database."""
+
+    def __init__(
+        self, catalog: Catalog, own: OwnTables, table: str, workload: ScenarioWorkload, *, keeps_notes: bool
+    ) -> None:
+        self.catalog, self.own, self.table, self.workload = catalog, own, table, workload
+        self.names, self.scenario = workload.tables, workload.scenario
+        self.keeps_notes = keeps_notes
+        self.kept_note = KeptNote(catalog, table, self.scenario.name, may_write=keeps_notes and own.has_objects)
+        self.absent: set[str] = set()
+        """The tables that did not exist when a run without a load began."""
+        self._serials_before_run: Collection[str] = ()
+        self._last_note = ""
+        """The note of the created tables, as this command has last read or written it."""
+        self._unstored: CreatedNote | None = None
+        """With ``--ignore-manifest``, only this command knows what its schema has created."""
+
+    # -- the note
+
+    async def notes(self) -> dict[str, str]:
+        notes = await self.catalog.notes(self.table)
+        self._last_note = notes.get(CREATED, self._last_note)
+        return notes
+
+    async def stored_note(self) -> CreatedNote | None:
+        return CreatedNote.parse((await self.notes()).get(CREATED, ""), self.table)
+
+    async def write(self, note: CreatedNote) -> None:
+        if self.keeps_notes:
+            self._last_note = note.text()
+            await self.catalog.write_note(self.table, CREATED, self._last_note)
+        else:
+            self._unstored = note
+
+    async def restore_note(self) -> None:
+        """Store the note of the created tables again if the database has lost it, as Redis does in a restart. What
+        a command has written since then can be dropped, and the next load replaces it."""
+        if not self._last_note or CREATED in await self.notes():
+            return
+        state = await self._ownership_by(CreatedNote.parse(self._last_note, self.table), "")
+        if state.ours:
+            await self.write(replace(state.note, stage=Stage.NONE))
+
+    # -- whose the objects are
+
+    async def ownership(self) -> Ownership:
+        notes, table = await self.notes(), self.table
+        description = Description.parse(notes.get(DESCRIPTION, ""), table)
+        if description is not None and not description.is_scenario:
+            raise UsageError(f"the table {printable(table)} is that of another workload; name another with --table")
+        stored = self._unstored or CreatedNote.parse(notes.get(CREATED, ""), table)
+        return await self._ownership_by(stored, notes[DESCRIPTION] if description else "")
+
+    async def _ownership_by(self, stored: CreatedNote | None, description: str) -> Ownership:
+        note = stored or CreatedNote()
+        disowned: Kept = {}
+        if stored is None and description:
+            note = implied_note(description, self.scenario)
+        elif note.checksums is None:
+            note, disowned = await narrowed(note, self.own, self.scenario)
+        present = await self.own.identities(self.names)
+        if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
+            others = await self.own.identities([name for name in note.tables if name not in self.names])
+            present |= {name: others[name] for name in await self.own.proven(note.tables, others)}
+        unnamed = {each.identity for each in note.objects}  # tables= may name them only now
+        noted = {**{name: identity for name, identity in present.items() if identity in unnamed}, **note.tables}
+        missing = [name for name in self.names if name not in present and noted.get(name) != ""]
+        ours = await self.own.proven(noted, present)
+        return Ownership(note, stored, disowned, bool(description), present, ours, missing)
+
+    async def checked_objects(self, state: Ownership) -> tuple[CreatedNote, Kept]:
+        """The note with only those objects that are still proven, and the existing objects that a drop has to keep."""
+        own = self.own
+        if not own.has_objects:
+            return state.note, {}
+        proven = await own.proven_objects(state.note.objects)
+        owned = {each.reference for each in proven}
+        entries = {each: Reason.REPLACED for each in state.note.objects if each.reference not in owned}
+        entries |= await self.kept_note.read() | state.disowned
+        kept: Kept = {}
+        for reason in Reason:
+            objects = [each for each in entries if entries[each] is reason]
+            has_identity = reason not in (Reason.REPLACED, Reason.INTERRUPTED)
+            find = own.proven_objects if has_identity else own.objects_named_like
+            kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
+        return replace(state.note, objects=tuple(proven)), kept
+
+    def rights(self, purpose: Purpose, state: Ownership, kept: Kept, say: Callable[[str], None]) -> Rights:
+        replaceable = [each for each, reason in kept.items() if reason.allows(purpose)]
+        note = state.note
+        return Rights(purpose, self.names, state.ours, note.objects, replaceable, say, is_ready=note.is_ready)
+
+    async def foreign_serials(self, state: Ownership) -> set[str]:
+        """The serial numbers of the user's tables. They show a table for what it is after any rename."""
+        identities = [*(state.present[name] for name in state.ours), *(each.identity for each in state.note.objects)]
+        return await self.own.serials() - {"", *map(self.own.serial_of, identities)}
+
+    async def without_renamed(self, names: Sequence[str], foreign_serials: Collection[str]) -> list[str]:
+        """Leave out the names that a table of the user has taken."""
+        present = await self.own.identities(names) if foreign_serials else {}
+        return [name for name in names if self.own.serial_of(present.get(name, "")) not in foreign_serials]
+
+    # -- for a run without a load, such as that of a cache
+
+    async def watch_absent_tables(self) -> None:
+        if self.keeps_notes and self.names:
+            state = await self.ownership()
+            if absent := set(self.names) - state.present.keys():
+                self._serials_before_run = await self.foreign_serials(state)
+                self.absent = absent
+
+    async def claim_appeared(self) -> None:
+        """Note the tables that have come into being since ``watch_absent_tables``, so that they can be dropped."""
+        names = list(await self.own.identities(sorted(self.absent)))
+        if appeared := await self.own.claim(await self.without_renamed(names, self._serials_before_run)):
+            note = (await self.ownership()).note
+            await self.write(replace(note, tables={**note.tables, **appeared}, stage=Stage.READY))
+
+    # -- messages
+
+    async def why_foreign(self, state: Ownership) -> str:
+        """Say that some tables are not proven to be ours."""
+        names = self.names_text(state.foreign)
+        if state.note.stage is Stage.BEGUN:
+            return f"a load has ended during its schema, and it is not known whether it has created {names}"
+        if other := await self._other_owner(state):
+            return f"a load or a sweep with --table {other} has created {names}"
+        reason = f"by its notes, this scenario's load has not created {names}"
+        if state.note.tables.keys() & state.foreign:
+            return f"{reason} (a copy, a restore or a rebuild counts as another one)"
+        if state.stored is not None and state.stored.tables.keys() & state.foreign:
+            return f"before_run may have renamed a table of yours to {names}"
+        return reason
+
+    async def refusal(self, state: Ownership, consequence: str) -> UsageError:
+        """The error for such tables. It has the command or the statement that clears the way."""
+        _, kept = await self.checked_objects(state)
+        if interrupted := [str(each) for each, reason in kept.items() if reason is Reason.INTERRUPTED]:
+            consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
+        if other := await self._other_owner(state):
+            way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
+        else:
+            way = f"delete them with: {printable(await self.own.drop_statement(list(state.present)), 4000)}"
+        return UsageError(f"{await self.why_foreign(state)}, {consequence}; if nobody needs the data, {way}")
+
+    async def _other_owner(self, state: Ownership) -> str:
+        """The value of ``table`` whose note proves the foreign tables; empty if there is none."""
+        foreign = {name: state.present[name] for name in state.foreign}
+        with suppress(ClusterError, UsageError):  # the user may not read the notes
+            for other, text in (await self.own.other_notes(self.table, CREATED)).items():
+                note = CreatedNote.parse(text, other)
+                if note is not None and len(await self.own.proven(note.tables, foreign)) == len(foreign):
+                    return printable(other)
+        return ""
+
+    def names_text(self, names: Sequence[str]) -> str:
+        return printable(listed(self.own.noun, names), 400)
+
+
+def listed(kind: str, names: Sequence[str]) -> str:
+    """Such as ``the indexes a, b``."""
+    if len(names) > 1 and not kind.endswith("s"):
+        kind = f"{kind}s".replace("xs", "xes").replace("cys", "cies")
+    return f"the {kind} {', '.join(printable(name, 300) for name in names)}"
+
+
+@contextmanager
+def guarded(guard: Guard) -> Iterator[None]:
+    """Let the sessions in the block ask this guard. Its refusal is no failure of the scenario's function."""
+    token = GUARD.set(guard)
+    try:
+        yield
+    except RunError as error:
+        if isinstance(error.__cause__, ScriptRefusedError):
+            raise UsageError(str(error)) from None
+        raise
+    finally:
+        GUARD.reset(token)

@@ -1,0 +1,74 @@
+"""Reads the notes of earlier releases by today's rule of ownership, with the scenario's source code as the evidence.
+
+That evidence never makes an object the scenario's. It only takes objects out of a note, or names what a drop keeps.
+"""
+# ruff: noqa: SLF001  these parts of Scenario are hidden from users
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.scenario.source_texts import texts_of
+from ycsbpy.tables.created_note import CreatedNote, Stage
+from ycsbpy.tables.kept_note import Reason
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ycsbpy.drivers.own_tables import DatabaseObject, OwnTables
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.tables.kept_note import Kept
+
+__all__ = ["implied_note", "narrowed", "unlisted_objects"]
+
+_WITHOUT_LISTS = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
+
+
+def implied_note(description: str, scenario: Scenario) -> CreatedNote:
+    """The note for a load that has left only this description. Before 0.6.0, each load without ``tables=`` did."""
+    stored = json.loads(description)
+    is_old = str(stored.get("version")).startswith(_WITHOUT_LISTS)
+    if is_old and stored["workload"] == f"scenario {scenario.name}":
+        return CreatedNote(stage=Stage.READY, lacks_objects=True, sent=None)
+    return CreatedNote(stage=Stage.READY)
+
+
+async def narrowed(note: CreatedNote, own: OwnTables, scenario: Scenario) -> tuple[CreatedNote, Kept]:
+    """Take out of a note what ``before_run`` may have created or renamed, and return those objects too. The scenario
+    may have lost that function since, so a table stays in the note only if the load's statements create it."""
+    note = replace(note, checksums={})
+    if not (note.objects or scenario._resets):
+        return note, {}
+    load_texts, run_texts = _load_texts(scenario), texts_of(scenario._resets)
+    of_load = _references((await own.definitions_in(load_texts)).created)
+    of_run = _references((await own.definitions_in(run_texts)).created)
+    renamed = (await own.definitions_in([*load_texts, *run_texts])).renamed if run_texts else ()
+    kept: Kept = {}
+    for each in note.objects:
+        if each.reference in _references(renamed):
+            kept[each] = Reason.DOUBTFUL
+        elif each.reference in of_run:
+            kept[each] = Reason.BEFORE_RUN
+        elif each.reference not in of_load and (each.kind == "table" or scenario._resets):
+            kept[each] = Reason.DOUBTFUL
+    doubtful = {own.lasting_identity(each.identity) for each in renamed}
+    tables = {
+        name: identity for name, identity in note.tables.items() if own.lasting_identity(identity) not in doubtful
+    }
+    return replace(note, tables=tables, objects=tuple(each for each in note.objects if each not in kept)), kept
+
+
+async def unlisted_objects(own: OwnTables, scenario: Scenario) -> Kept:
+    """The existing objects that the load of a release before 0.6.0 has probably created."""
+    created, renamed = await own.definitions_in([*_load_texts(scenario), *texts_of(scenario._resets)])
+    return {each: Reason.UNLISTED for each in created if each not in renamed}
+
+
+def _load_texts(scenario: Scenario) -> list[str]:
+    return texts_of([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
+
+
+def _references(objects: Iterable[DatabaseObject]) -> set[str]:
+    return {each.reference for each in objects}

@@ -1,0 +1,185 @@
+"""Drops what a scenario owns, and lists what is deleted and what stays."""
+
+from __future__ import annotations
+
+import textwrap
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import Purpose
+from ycsbpy.errors import ClusterError
+from ycsbpy.scenario.before_drop import drop_with_steps
+from ycsbpy.tables.created_note import CreatedNote, Stage
+from ycsbpy.tables.kept_note import Reason
+from ycsbpy.tables.ownership import guarded, listed
+from ycsbpy.tables.released_notes import unlisted_objects
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.own_tables import DatabaseObject
+    from ycsbpy.tables.kept_note import Kept
+    from ycsbpy.tables.ownership import Inventory, Ownership
+
+__all__ = ["ScenarioDrop"]
+
+_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, break_on_hyphens=False)
+
+
+class ScenarioDrop:
+    def __init__(self, inventory: Inventory, driver: DriverBase, *, has_keys: bool) -> None:
+        """A scenario that ``has_keys`` may also have a table for its key-value calls."""
+        self._inventory, self._own, self._driver, self._has_keys = inventory, inventory.own, driver, has_keys
+        self._has_before_drop = bool(inventory.scenario._drop_steps)  # noqa: SLF001  hidden from users
+        self._remainder = CreatedNote()
+        """The part of the note whose objects the drop has not deleted."""
+
+    async def question(self) -> str:
+        """What the user has to confirm. Raises ``UsageError`` if the drop would be refused."""
+        state, kept = await self._plan(await self._droppable())
+        doomed = self._by_kind([*await self._key_table(), *state.ours], state.note.objects)
+        if self._calls_before_drop(state):
+            doomed.append("whatever before_drop removes")
+        place = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
+        if database := await self._own.database_name():
+            place = f"the database {printable(database)} of {place}"
+        lines = [f"From {place}, this deletes:", *map(_WRAPPER.fill, doomed or ["only the notes about the scenario"])]
+        if staying := await self._staying(state, kept):
+            lines += ["It keeps:", *map(_WRAPPER.fill, staying)]
+        return "\n".join([*lines, "Delete?"])
+
+    async def drop(self, selection: Selection) -> Sequence[str]:
+        """Return the lines for the user. Not even ``--all-keys`` drops something of somebody else."""
+        noted = await self._droppable()
+        state, kept = await self._plan(noted)
+        not_found = await self._not_found(noted, [*state.note.objects, *kept])
+        try:
+            self._remainder, kept = await self._delete(state, kept, selection.say)
+        except ClusterError as error:
+            if not (gone := await self._gone(state)):
+                raise
+            selection.dropped_whole()
+            raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
+        if key_table := await self._key_table():
+            await self._own.drop_key_table(self._inventory.table)
+        shared = self._remainder.objects
+        dropped = self._by_kind([*key_table, *state.ours], [each for each in state.note.objects if each not in shared])
+        lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
+        lines += [f"kept {text}" for text in await self._staying(state, kept)]
+        lines += [f"kept {text}, which others use" for text in self._by_kind([], shared)]
+        return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
+
+    async def note_remainder(self) -> None:
+        """Call this after the notes of the dropped tables were deleted."""
+        if self._remainder != CreatedNote():
+            await self._inventory.write(self._remainder)
+
+    async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
+        """Drop what an earlier load has left, before a schema. Returns the rest of the note, and the kept objects."""
+        state, kept = await self._plan(state)
+        await self._inventory.write(replace(state.stored or state.note, stage=Stage.NONE))  # so notes can be written
+        return await self._delete(state, kept, say)
+
+    async def _droppable(self) -> Ownership:
+        state = await self._inventory.ownership()
+        if state.foreign:
+            raise await self._inventory.refusal(state, "so nothing is dropped")
+        return state
+
+    async def _plan(self, state: Ownership) -> tuple[Ownership, Kept]:
+        """The state with only the objects that are to be deleted, and the objects that stay."""
+        note, kept = await self._inventory.checked_objects(state)
+        if note.lacks_objects and (note.is_ready or state.ours):
+            kept = await unlisted_objects(self._own, self._inventory.scenario) | kept
+        tables = (await self._own.identities(list(note.tables))).values() if kept else ()
+        kept = {
+            each: reason for each, reason in kept.items() if each.identity not in tables and each not in note.objects
+        }
+        return replace(state, note=note), kept
+
+    async def _delete(self, state: Ownership, kept: Kept, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
+        inventory, own = self._inventory, self._own
+        if self._calls_before_drop(state):
+            rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, say)
+            rights.is_trusted = not self._checks_before_drop(state)
+            with guarded(own.guard(rights)):
+                drop_proven = partial(self._drop_after_steps, state, say)
+                await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, say)
+        else:
+            await own.drop(state.ours, state.note.objects, say, at_once=True)
+        await own.clear_load_log(inventory.table)
+        existing = {each.reference for each in await own.objects_named_like(list(kept))}
+        kept = {each: reason for each, reason in kept.items() if each.reference in existing}
+        await inventory.kept_note.write(kept)
+        tables = {name: state.note.tables[name] for name in await self._unnamed_tables(state)}
+        return CreatedNote(tables, tuple(await own.proven_objects(state.note.objects))), kept
+
+    async def _drop_after_steps(self, state: Ownership, say: Callable[[str], None]) -> None:
+        """``before_drop`` may have given one of the scenario's names to a table of the user, so look again."""
+        own, lasting = self._own, self._own.lasting_identity
+        present = await own.identities(state.ours)
+        tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
+        await own.drop(
+            tables, await own.proven_objects(state.note.objects), say, at_once=self._checks_before_drop(state)
+        )
+
+    def _checks_before_drop(self, state: Ownership) -> bool:
+        """Only a complete list of the scenario's objects can tell which statements of ``before_drop`` do harm."""
+        return self._own.has_objects and self._inventory.workload.needs_load and not state.note.lacks_objects
+
+    def _calls_before_drop(self, state: Ownership) -> bool:
+        """An unchecked function is called only after a complete schema. Otherwise it may name objects of the user."""
+        if not self._has_before_drop:
+            return False
+        leaves_no_note = not (self._inventory.names or self._inventory.workload.needs_load)
+        return state.note.is_ready or leaves_no_note or (state.has_note and self._checks_before_drop(state))
+
+    async def _key_table(self) -> list[str]:
+        table = self._inventory.table
+        return [table] if self._has_keys and await self._own.has_key_table(table) else []
+
+    async def _unnamed_tables(self, state: Ownership) -> dict[str, str]:
+        """The present identities of the tables that ``tables=`` named only at the time of the load."""
+        return await self._own.identities([name for name in state.note.tables if name not in state.present])
+
+    # -- messages
+
+    async def _staying(self, state: Ownership, kept: Kept) -> list[str]:
+        """The objects that stay, with the reasons. An index or a trigger shares the fate of its table."""
+        unnamed = await self._unnamed_tables(state)
+        proven = await self._own.proven(state.note.tables, unnamed)
+        texts = [f"{text}, which tables= does not name any more" for text in self._by_kind(proven, [])]
+        parents = {*state.ours, *(each.name for each in (*state.note.objects, *kept))}
+        for reason in Reason:
+            tables = [name for name in unnamed if name not in proven and reason is Reason.REPLACED]
+            objects = [each for each in kept if kept[each] is reason and not (each.table and each.table in parents)]
+            texts += [f"{text}, {reason.value}" for text in self._by_kind(tables, objects)]
+        return texts
+
+    async def _not_found(self, state: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
+        """The noted tables whose names no longer exist. A prefix of keys has no identity, and may just be empty."""
+        present = {*state.present, *await self._unnamed_tables(state), *(each.reference for each in existing)}
+        tables = [name for name, identity in state.note.tables.items() if identity and name not in present]
+        return self._by_kind(tables, [each for each in state.note.objects if each.reference not in present])
+
+    async def _gone(self, state: Ownership) -> list[str]:
+        """The names of what a failed drop has deleted, as far as the database answers."""
+        gone = []
+        with suppress(ClusterError):
+            present, left = await self._own.identities(state.ours), await self._own.proven_objects(state.note.objects)
+            gone += [name for name in state.ours if name not in present]
+            gone += [each.name for each in state.note.objects if each not in left]
+        if self._calls_before_drop(state) and not self._checks_before_drop(state):
+            gone.append("what before_drop removes")
+        return gone
+
+    def _by_kind(self, tables: Sequence[str], objects: Iterable[DatabaseObject]) -> list[str]:
+        names = {self._own.noun: list(tables)}
+        for each in sorted(objects):
+            names.setdefault(each.kind, []).append(each.reference.replace("`", ""))
+        return [listed(kind, names[kind]) for kind in names if names[kind]]

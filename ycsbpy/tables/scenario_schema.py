@@ -1,0 +1,211 @@
+"""Calls the functions that may change a scenario's schema under a guard, and notes what they have created."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.own_tables import Purpose
+from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.scenario.model_identity import identity_of
+from ycsbpy.scenario.source_texts import checksum_of
+from ycsbpy.tables.created_note import Stage
+from ycsbpy.tables.kept_note import Reason
+from ycsbpy.tables.ownership import guarded
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+
+    from ycsbpy.drivers.own_tables import DatabaseObject, Holdings
+    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.tables.created_note import CreatedNote
+    from ycsbpy.tables.kept_note import Kept
+    from ycsbpy.tables.ownership import Inventory, Ownership
+    from ycsbpy.tables.scenario_tables import ScenarioTables
+
+    Say = Callable[[str], None]
+
+__all__ = ["altering", "changed_functions", "create_tables", "wait_until_created"]
+
+_WAIT_S, _PAUSE_S = 120.0, 0.1
+"""How long a part of a load waits for the first part's schema, and how often it looks."""
+_RESTART_S = 5.0
+_ADVICE_TO_REPLACE = "; if it is only what an earlier version of ycsbpy has loaded, load -p dropdata=true replaces it"
+_ADVICE_TO_INSIST = "; --ignore-manifest sends it all the same"
+
+
+async def create_tables(
+    tables: ScenarioTables, schema: Callable[[], Awaitable[None]], say: Say, *, is_alone: bool
+) -> None:
+    """Call the ``schema`` unless its tables are ready. A load that ``is_alone`` replaces empty tables, because the
+    schema may have changed. Without ``tables=``, each load calls the schema, on top of the earlier loads."""
+    inventory = tables.inventory
+    state = await inventory.ownership()
+    if state.note.is_ready and state.ours and not (is_alone and await tables.is_empty(inventory.table)):
+        return
+    if inventory.names or (state.has_note and not state.note.is_ready):
+        note, kept = await tables.dropper.clear(state, say)
+        await inventory.write(replace(note, stage=Stage.BEGUN))
+    else:
+        note, kept = await inventory.checked_objects(state)
+    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, note=note, ours=()), kept, say)
+    async with call.running():
+        await schema()
+    if call.missing:
+        raise RunError(
+            f"tables= names {inventory.names_text(call.missing)}, which the scenario's schema does not create; "
+            "write each name as in the schema, also with its quotes"
+        )
+
+
+async def wait_until_created(inventory: Inventory, say: Say) -> None:
+    """Wait until the first part of the load has created the tables. The other parts call this."""
+    if not inventory.keeps_notes or not inventory.names:
+        return
+    for turn in range(round(_WAIT_S / _PAUSE_S)):
+        state = await inventory.ownership()
+        if state.has_note and state.note.is_ready and not state.foreign and not state.missing:
+            return
+        if turn == round(2 / _PAUSE_S):
+            say("waiting for the part of the load that begins with record 0, which creates the tables …")
+        await asyncio.sleep(_PAUSE_S)
+    raise ClusterError(f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one")
+
+
+@asynccontextmanager
+async def altering(inventory: Inventory, purpose: Purpose, say: Say) -> AsyncIterator[None]:
+    """Guard ``after_load`` or ``before_run`` in the block. Both may rebuild ``tables=``, or create them anew."""
+    state = await inventory.ownership()
+    note, kept = await inventory.checked_objects(state)
+    async with _GuardedCall(inventory, purpose, replace(state, note=note), kept, say).running():
+        yield
+
+
+def changed_functions(note: CreatedNote, config: LoadConfig) -> list[str]:
+    """Which of ``schema`` and ``after_load`` are known to have other code than at the load."""
+    now = _checksums(config) if note.checksums else {}
+    return [name for name, then in (note.checksums or {}).items() if now.get(name, then) != then]
+
+
+def _checksums(config: LoadConfig) -> dict[str, str]:
+    """A shipped model has none, because a new release may reword it."""
+    if identity_of(config.source) is not None:
+        return {}
+    functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
+    return {name: checksum_of(steps.values()) for name, steps in functions.items()}
+
+
+class _GuardedCall:
+    """One call of the schema, of ``after_load`` or of ``before_run``."""
+
+    def __init__(self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say) -> None:
+        self._inventory, self._own, self._before, self._kept = inventory, inventory.own, before, kept
+        self._note = note = before.note
+        self._planned: Kept = {}
+        self.missing: Sequence[str] = ()
+        """After the schema: the tables of ``tables=`` that it has not created."""
+        self._rights = rights = inventory.rights(purpose, before, kept, say)
+        if purpose is Purpose.BEFORE_RUN:
+            rights.is_trusted = not inventory.keeps_notes or (note.lacks_objects and not inventory.names)
+            rights.advice = _ADVICE_TO_INSIST
+        else:
+            rights.note_planned = self._note_planned
+            rights.advice = _ADVICE_TO_REPLACE if note.lacks_objects else ""
+        if purpose is Purpose.AFTER_LOAD:
+            rights.mistaken = set(note.mistaken)
+            rights.note_sent = lambda: inventory.write(self._with_sent(self._note))
+            if inventory.workload.config.continues_load():
+                rights.sent_before = note.sent
+        self._guard = self._own.guard(rights)
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Call the function in this block. What it has created is noted also if it fails."""
+        self._rights.foreign_serials = await self._inventory.foreign_serials(self._before)
+        await self._prepare_for_kill()
+        try:
+            with guarded(self._guard):
+                yield
+        except BaseException as error:
+            await self._note_failure(error)
+            raise
+        await asyncio.shield(self._note_result(has_failed=False))
+
+    async def _prepare_for_kill(self) -> None:
+        """Store identities that survive a rebuild by the function, in case the command cannot note the new ones."""
+        before, lasting = self._before, self._own.lasting_identity
+        await self._inventory.kept_note.write(self._kept)
+        self._note = replace(
+            before.note,
+            tables={**before.note.tables, **{name: lasting(before.present[name]) for name in before.ours}},
+            objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.note.objects),
+        )
+        if self._rights.purpose is not Purpose.SCHEMA and before.has_note and self._note != before.stored:
+            await self._inventory.write(self._note)
+
+    async def _note_planned(self, objects: Sequence[DatabaseObject]) -> None:
+        self._planned |= dict.fromkeys(objects, Reason.INTERRUPTED)
+        await self._inventory.kept_note.write(self._planned | self._kept)
+
+    async def _note_failure(self, error: BaseException) -> None:
+        """If the database has failed during the schema, it may be restarting after a crash."""
+        deadline_s = time.monotonic()
+        if isinstance(error, ClusterError) and self._rights.purpose is Purpose.SCHEMA:
+            deadline_s += _RESTART_S
+        while True:
+            with suppress(ClusterError):  # the error of the function says more
+                await asyncio.shield(self._note_result(has_failed=True))
+                return
+            if time.monotonic() >= deadline_s:
+                return
+            await asyncio.sleep(_PAUSE_S)
+
+    async def _note_result(self, *, has_failed: bool) -> None:
+        inventory, purpose = self._inventory, self._rights.purpose
+        holdings = await self._guard.holdings(has_failed=has_failed)
+        claimable = await inventory.without_renamed(holdings.tables, self._rights.foreign_serials)
+        note = self._with_sent(replace(self._note, objects=tuple(holdings.objects)))
+        if purpose is Purpose.SCHEMA:
+            note = await self._with_created_tables(note, claimable, has_failed=has_failed)
+        else:
+            note = await self._with_altered_tables(note, claimable)
+        if purpose.is_of_load and not has_failed:
+            ran = {name: text for name, text in _checksums(inventory.workload.config).items() if name == purpose.value}
+            note = replace(note, checksums={**(note.checksums or {}), **ran})
+        if purpose.is_of_load or note != self._note:
+            await inventory.write(note)
+        await inventory.kept_note.write(self._kept_after(holdings))
+
+    async def _with_created_tables(self, note: CreatedNote, names: Sequence[str], *, has_failed: bool) -> CreatedNote:
+        created = await self._own.claim(names)
+        self.missing = [name for name in self._inventory.names if name not in created]
+        note = replace(note, tables={**note.tables, **created}, mistaken=frozenset(self._rights.mistaken))
+        if not has_failed and not self.missing:
+            return replace(note, stage=Stage.READY, checksums={})
+        if has_failed and self.missing and self._guard.may_be_at_work:
+            return replace(note, stage=Stage.BEGUN)
+        return note
+
+    async def _with_altered_tables(self, note: CreatedNote, names: Sequence[str]) -> CreatedNote:
+        own, before = self._own, self._before
+        self._inventory.absent -= (await own.identities(sorted(self._inventory.absent))).keys() - set(names)
+        present = await own.identities([name for name in names if name in note.tables and name not in before.foreign])
+        same = await own.proven(note.tables, present)
+        present |= await own.claim([name for name in present if name not in same])
+        # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
+        return replace(note, tables={**note.tables, **{name: before.present[name] for name in before.ours}, **present})
+
+    def _kept_after(self, holdings: Holdings) -> Kept:
+        reasons = {each.reference: reason for each, reason in self._kept.items()}
+        kept = {each: reason for each, reason in self._kept.items() if each not in self._rights.replaceable}
+        kept |= {each: reasons.get(each.reference, Reason.DOUBTFUL) for each in holdings.replaceable}
+        kept |= dict.fromkeys(holdings.of_before_run, Reason.BEFORE_RUN)
+        if self._guard.may_be_at_work:
+            kept |= self._planned
+        return kept
+
+    def _with_sent(self, note: CreatedNote) -> CreatedNote:
+        return note if note.sent is None else replace(note, sent=note.sent | self._rights.sent)
