@@ -54,6 +54,7 @@ _PAGES = {
     "tables.md#long-loads": "load_incomplete load_unfinished load_not_checked records_lost",
     "tables.md#records-that-runs-add-and-delete": "records_in_doubt table_emptied",
     "tables.md#several-commands-at-once": "table_lost shared_table",
+    "tables.md#the-state-of-a-table": "schema_changed",
     "traces.md": "trace_damaged trace_repeated popular_keys",
     "why.md#a-silent-server": "no_answers",
     "why.md#what-a-write-costs": "unequal_writes unequal_servers",

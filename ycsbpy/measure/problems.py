@@ -80,6 +80,7 @@ class Kind(StrEnum):
     # the table
     NOT_LOADED = "not_loaded", "The table lacks the records that the run needs."
     LOAD_UNFINISHED = "load_unfinished", "The load of the table did not end."
+    SCHEMA_CHANGED = "schema_changed", "The scenario's schema or after_load was edited after the load."
     LOAD_COMPLETE = "load_complete", "A continued load had nothing left to write."
     LOAD_NOT_CHECKED = "load_not_checked", "Connections broke in a load, and its records are unchecked."
     OTHER_KEYS = "other_keys", "The table was loaded with keys that this run does not ask for."

@@ -64,6 +64,8 @@ async def check_records(
 async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
     """The first load generator may be resetting the tables while the others ask for their state."""
     looks_at_tables = table.keeps_notes and job.settings.shard.index == 0
+    if looks_at_tables and (changes := life_of(job.workload).schema_changes(table)):
+        report(make_problem(Kind.SCHEMA_CHANGED, changes))
     state = await state_of(table, job.config, records, looks_at_tables=looks_at_tables)
     if state.condition is Condition.FOREIGN:
         is_empty = await table.is_empty()

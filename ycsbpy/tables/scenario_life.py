@@ -235,10 +235,10 @@ class ScenarioLife(Life):
         )
 
     async def has_loaded_unnamed(self, table: Table) -> bool:
-        if (own := _own_tables(table)) is None or self.tables:
+        if (own := _own_tables(table)) is None or self.tables or await own.own.has_key_table(table.name):
             return False
         note = (await own.inventory.ownership()).note
-        return note.is_ready and bool(note.objects)
+        return note.is_ready and (bool(note.objects) or note.lacks_objects) and own.own.has_objects
 
     async def drop_question(self, table: Table) -> str:
         own = _own_tables(table)
