@@ -47,6 +47,8 @@ class WordsOption(SharedOption):
         return value, source if value else ParameterSource.DEFAULT
 
     def type_cast_value(self, ctx: click.Context, value: Any) -> tuple[str, ...]:
+        if not hasattr(click.Option, "consume_value") and os.environ.get(str(self.envvar)):
+            raise UsageError(f"{self.envvar}: cannot be read with this version of click; write {self.opts[0]} instead")
         return tuple(value or ())  # click's own conversion would lose the ``Placed`` type
 
 

@@ -26,6 +26,7 @@ class ConnectionLog:
     def __init__(self) -> None:
         self.listeners: list[Callable[[], None]] = []
         """Called at each sign that a server has restarted or was replaced, so that it may have lost writes."""
+        self.why_not_renewed = ""
         self.pooler_with_settings = ""
         """The place of a pooler whose connections a scenario has set up."""
         self.setting_before_run = ""
@@ -79,6 +80,8 @@ class ConnectionLog:
         for place, rounds in self._renewed.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
             text = f'{times}, in case the address leads to another server now; {place} answered "{self._signs[place]}"'
+            if self.why_not_renewed:
+                text += f"; but {self.why_not_renewed}"
             yield make_problem(Kind.CONNECTIONS_RENEWED, text)
         for place, reason in self._left_out.items():
             yield make_problem(Kind.SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")

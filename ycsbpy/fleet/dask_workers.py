@@ -188,18 +188,23 @@ def _serve(key: str) -> None:
     dask_worker, loop = get_worker(), JobLoop()
     worker = Worker(lambda data: dask_worker.log_event(_TOPIC, {"key": key, "data": data}))
 
-    async def end_if_unwanted() -> None:
-        """Stop if the client or the scheduler is gone. Dask does not end the thread of a task."""
-        while _is_wanted(dask_worker, key):  # noqa: ASYNC110  nothing tells us
-            await asyncio.sleep(_WATCH_S)
-        worker.abandon()
-
     _RECEIVERS[key] = partial(loop.call_soon_threadsafe, worker.receive)
-    watching = loop.create_task(end_if_unwanted())
+    watching = loop.create_task(_end_if_unwanted(worker, dask_worker, key))
     try:
         run_and_close(loop, worker.serve())
     finally:
         del _RECEIVERS[key], watching
+
+
+async def _end_if_unwanted(worker: Worker, dask_worker: Any, key: str) -> None:
+    """Stop if the client or the scheduler is gone. Dask does not end the thread of a task."""
+    try:
+        while _is_wanted(dask_worker, key):  # noqa: ASYNC110  nothing tells us
+            await asyncio.sleep(_WATCH_S)
+    except AttributeError as error:
+        logging.getLogger(__name__).warning("with this Dask, a job goes on if its command is killed: %s", error)
+    else:
+        worker.abandon()
 
 
 def _is_wanted(dask_worker: Any, key: str) -> bool:

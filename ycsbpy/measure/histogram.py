@@ -11,6 +11,7 @@ import base64
 import copyreg
 import ctypes
 import zlib
+from array import array
 from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING
@@ -20,7 +21,7 @@ from hdrh.histogram import HdrHistogram
 from ycsbpy._native.recording import COUNTS_LEN, HIGHEST_NS, LOWEST_NS, SIGNIFICANT_DIGITS, LatencyCounts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
 __all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
 
@@ -28,14 +29,29 @@ __all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     """An ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits) holding the same counts."""
     histogram = HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS)
-    if histogram.counts_len != COUNTS_LEN:  # would mean that the package changed its layout
-        raise RuntimeError(f"hdrhistogram keeps {histogram.counts_len} counters, ycsbpy {COUNTS_LEN}")
+    if not _has_our_layout(histogram):
+        for index, count in _filled_counters(counts):
+            histogram.record_value(histogram.get_value_from_index(index), count)
+        return histogram
     ctypes.memmove(histogram.counts, bytes(memoryview(counts)), COUNTS_LEN * 8)
     histogram.total_count = counts.total
     if counts.total:
         histogram.min_value = counts.min_ns
         histogram.max_value = min(counts.max_ns, HIGHEST_NS)
     return histogram
+
+
+def _has_our_layout(histogram: HdrHistogram) -> bool:
+    """Whether the package's undocumented members allow copying all counters at once. Its methods are slower."""
+    counters = getattr(histogram, "counts", None)
+    has_members = all(hasattr(histogram, name) for name in ("total_count", "min_value", "max_value"))
+    return has_members and isinstance(counters, ctypes.Array) and ctypes.sizeof(counters) == COUNTS_LEN * 8
+
+
+def _filled_counters(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
+    """The index and the count of each. The package's iterator would visit each empty counter in Python."""
+    counters = memoryview(bytes(memoryview(counts))).cast("Q")
+    return ((index, counters[index]) for index in compress(range(COUNTS_LEN), counters))
 
 
 def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, int]:
@@ -52,10 +68,9 @@ def encode(counts: LatencyCounts) -> str:
 def encode_microseconds(counts: LatencyCounts) -> str:
     """Like ``encode``, with whole microseconds, which are rounded down as in YCSB."""
     source, histogram = to_hdr(counts), HdrHistogram(1, HIGHEST_NS // 1000, SIGNIFICANT_DIGITS)
-    counters = memoryview(bytes(memoryview(counts))).cast("Q")
-    for index in compress(range(COUNTS_LEN), counters):  # the package's iterator visits each empty counter in Python
+    for index, count in _filled_counters(counts):
         middle_ns = (source.get_value_from_index(index) + source.get_value_from_index(index + 1)) // 2
-        histogram.record_value(min(middle_ns, counts.max_ns, HIGHEST_NS) // 1000, counters[index])
+        histogram.record_value(min(middle_ns, counts.max_ns, HIGHEST_NS) // 1000, count)
     return _encoded(histogram)
 
 
@@ -84,10 +99,14 @@ def decode(
     if layout != (LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS):
         raise ValueError(f"an HdrHistogram of another layout: {layout}")
     counts = LatencyCounts()
-    if histogram.total_count:
+    if total := histogram.get_total_count():
+        if _has_our_layout(histogram):
+            counters = histogram.counts
+        else:
+            counters = array("Q", map(histogram.get_count_at_index, range(COUNTS_LEN)))
         counts.add_counts(
-            histogram.counts,
-            round(histogram.get_mean_value() * histogram.total_count) if sum_ns is None else sum_ns,
+            counters,
+            round(histogram.get_mean_value() * total) if sum_ns is None else sum_ns,
             histogram.get_min_value() if min_ns is None else min_ns,
             histogram.get_max_value() if max_ns is None else max_ns,
         )

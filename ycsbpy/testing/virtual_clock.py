@@ -17,6 +17,24 @@ __all__ = ["VirtualClock"]
 T = TypeVar("T")
 
 
+class _Loop(asyncio.SelectorEventLoop):
+    """An event loop that knows when no callback is ready."""
+
+    _has_new_callbacks = False
+
+    def call_soon(self, *arguments: Any, **options: Any) -> asyncio.Handle:
+        self._has_new_callbacks = True
+        return super().call_soon(*arguments, **options)
+
+    def run_until_idle(self) -> None:
+        while True:
+            self._has_new_callbacks = False
+            self.stop()  # after one iteration
+            self.run_forever()
+            if not self._has_new_callbacks:
+                return
+
+
 class VirtualClock(Clock):
     """A clock whose time stands still while any task runs, and jumps to the next deadline when all tasks sleep.
 
@@ -55,11 +73,11 @@ class VirtualClock(Clock):
     def run(self, main: Coroutine[Any, Any, T]) -> T:
         """Run ``main`` to its end and return its result. Raises ``RuntimeError`` if all tasks wait for something other
         than this clock."""
-        loop = asyncio.new_event_loop()
+        loop = _Loop()
         try:
             task = loop.create_task(main)
             while not task.done():
-                self._run_ready(loop)
+                loop.run_until_idle()
                 if not task.done() and not self._wake_next():
                     task.cancel()
                     loop.run_until_complete(asyncio.gather(task, return_exceptions=True))
@@ -68,17 +86,6 @@ class VirtualClock(Clock):
         finally:
             loop.run_until_complete(loop.shutdown_asyncgens())
             loop.close()
-
-    @staticmethod
-    def _run_ready(loop: asyncio.AbstractEventLoop) -> None:
-        """Run callbacks until none is ready. Each may make others ready for the next iteration, so this checks the
-        loop's queue directly."""
-        ready = loop._ready  # type: ignore[attr-defined]  # noqa: SLF001
-        while True:
-            loop.call_soon(loop.stop)
-            loop.run_forever()
-            if not ready:
-                return
 
     def _wake_next(self) -> bool:
         while self._sleepers:

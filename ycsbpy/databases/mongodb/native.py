@@ -74,6 +74,8 @@ class MongoPath(ServerPath):
         self._application = ""
 
     def obstacle(self, work: NativeWork) -> str:
+        if not self._connector.reveals_tls():
+            return "this version of PyMongo does not reveal how it uses TLS"
         for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
             name, _, value = option.partition("=")
             if name.lower() in _VALUES:

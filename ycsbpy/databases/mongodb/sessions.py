@@ -18,7 +18,7 @@ from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
 from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListener
 from pymongo.read_concern import ReadConcern
-from pymongo.uri_parser import split_options
+from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
@@ -29,6 +29,7 @@ from ycsbpy.databases.common.sampler import name_of_sessions
 from ycsbpy.databases.common.settings import address_text, of_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.mongodb.cancel import MongoLeftover
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -168,6 +169,10 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.place = f"mongodb at {self.address}"
 
+    def reveals_tls(self) -> bool:
+        """Whether this version of PyMongo has the private member that ``pymongo_tls`` reads."""
+        return hasattr(self.client.options.pool_options, "_ssl_context")
+
     def pymongo_tls(self) -> SSLContext | None:
         """How PyMongo uses TLS; ``None`` if it does not. Many options imply it, so we never decide that ourselves."""
         pool_options: Any = self.client.options.pool_options
@@ -185,9 +190,12 @@ class MongoConnector(Connector[AsyncClientSession]):
         """PyMongo keeps its sockets to a former primary, although its address may lead to the new one by now."""
         if self._rounds_of_sockets != self.renewals.rounds:
             self._rounds_of_sockets = self.renewals.rounds
-            for address in self.client.topology_description.server_descriptions():
-                if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
-                    await server.pool.reset_without_pause()  # sockets that are in use are closed after their calls
+            try:
+                for address in self.client.topology_description.server_descriptions():
+                    if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
+                        await server.pool.reset_without_pause()  # sockets that are in use are closed after their calls
+            except AttributeError:
+                connection_log().why_not_renewed = "this version of PyMongo keeps its old sockets"
 
     def lost_server(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()
@@ -236,8 +244,10 @@ def _check_options(config: Config) -> None:
     """Refuse an option of the URL that PyMongo does not take. PyMongo's own message does not name the option."""
     for option in _written_options(config):
         try:
-            split_options(option)
+            parse_uri(f"mongodb://localhost/?{option}")
         except (PyMongoError, ValueError, TypeError, OSError) as error:
+            if "mongodb+srv://" in str(error):
+                continue  # the option is valid with that scheme, and the client checks the real one
             raise config.error(_URL, f"{printable(option.partition('=')[0])}: {one_line(error)}") from None
 
 

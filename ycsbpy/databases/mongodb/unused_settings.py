@@ -72,6 +72,10 @@ def _of_tls(config: Config, connector: MongoConnector) -> Iterator[str]:
         yield "mongodb.url: tlsCAFile has no effect, because mongodb.tls_ca_file is set"
     if config.text("mongodb.url").startswith("mongodb+srv:"):  # it has TLS, but PyMongo tells that only later
         return
+    if not connector.reveals_tls():
+        if config.boolean("mongodb.tls_skip_verify") or options.keys() & _LESS_SECURE:
+            yield "mongodb.url: this version of PyMongo does not reveal whether it uses TLS; tls=true makes sure of it"
+        return
     tls = connector.pymongo_tls()
     if tls is None:
         for name in _LESS_SECURE:

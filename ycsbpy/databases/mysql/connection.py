@@ -17,13 +17,16 @@ if TYPE_CHECKING:
 __all__ = ["Library", "MysqlConnection", "query_texts", "whole_number"]
 
 
-class Library(Connection):
-    _transport: Any
+def _transport_of(library: Connection) -> Any:
+    """The library's private transport, or ``None``. Without it, closing a connection waits for the server."""
+    return getattr(library, "_transport", None)
 
+
+class Library(Connection):
     def close(self) -> None:
         """The library calls this if its login fails. Abort, because the event loop may end before TLS has shut down."""
-        if self._transport is not None:
-            self._transport.abort()
+        if (transport := _transport_of(self)) is not None:
+            transport.abort()
         super().close()
 
 
@@ -32,7 +35,7 @@ class MysqlConnection(SqlConnection):
 
     def __init__(self, library: Any, host: str, port: int) -> None:
         self.library, self.host, self.port = library, host, port
-        self._transport = library._transport  # noqa: SLF001  close() waits for the server
+        self._transport = _transport_of(library)
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
@@ -68,11 +71,13 @@ class MysqlConnection(SqlConnection):
         await self.library.ensure_closed()
 
     def abort(self) -> None:
-        if not self._transport.is_closing() or self._transport.get_write_buffer_size():
+        if self._transport is not None and (self.is_open() or self._transport.get_write_buffer_size()):
             self._transport.abort()
         self.library.close()
 
     def is_open(self) -> bool:
+        if self._transport is None:
+            return bool(self.library.connected)
         return not self._transport.is_closing()
 
 

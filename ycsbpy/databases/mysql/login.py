@@ -5,12 +5,12 @@ from __future__ import annotations
 
 import struct
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from asyncmy import auth
 from asyncmy.constants import CLIENT, COMMAND, ER
 
 from ycsbpy.databases.mysql.cancel import SessionName, session_name
+from ycsbpy.databases.mysql.passwords import encrypted_password, native_proof, sha2_proof
 from ycsbpy.databases.mysql.session import set_up
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
@@ -30,8 +30,7 @@ _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
 _IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _TWO_BYTES_OF_LENGTH = b"\xfc"
 _NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
-_hashes: Any = auth
-_SCRAMBLES = {_NATIVE: _hashes.scramble_native_password, _SHA2: _hashes.scramble_caching_sha2}
+_SCRAMBLES = {_NATIVE: native_proof, _SHA2: sha2_proof}
 
 
 class _ServerError(ConnectionError):
@@ -141,7 +140,7 @@ async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_
     if is_secure:
         return await packets.ask(password + b"\0")
     key = (await packets.ask(_ASK_FOR_KEY)).removeprefix(_MORE)
-    return await packets.ask(_hashes.sha2_rsa_encrypt(password, salt, key))
+    return await packets.ask(encrypted_password(password, salt, key))
 
 
 def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:

@@ -33,7 +33,9 @@ class PostgresLeftover(Leftover):
 
     advice = "find them in pg_stat_activity, and end them with pg_terminate_backend(pid)"
 
-    def __init__(self, settings: PostgresSettings, attempt: Attempt, key: bytes, kept: socket.socket | None) -> None:
+    def __init__(
+        self, settings: PostgresSettings, attempt: Attempt, key: bytes | None, kept: socket.socket | None
+    ) -> None:
         self.place = f"pg at {attempt.server}"
         self._settings, self._attempt, self._key, self._kept = settings, attempt, key, kept
         if kept is not None:
@@ -43,6 +45,8 @@ class PostgresLeftover(Leftover):
                 self._attempt = attempt._replace(server=attempt.server._replace(ip_address=kept.getpeername()[0]))
 
     async def cancel(self) -> bool:
+        if self._key is None:
+            raise CannotCancelError("this version of asyncpg does not reveal the key for cancelling")
         if not self._key:
             raise CannotCancelError("it has sent no key for that")
         stream = Stream()

@@ -24,7 +24,7 @@ from ycsbpy.databases.postgres.hosts import Hosts
 from ycsbpy.databases.postgres.login import TO_PRIMARY, Handshake
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.settings import PostgresSettings
-from ycsbpy.databases.postgres.stream import connect_library, detach_socket
+from ycsbpy.databases.postgres.stream import Stream, connect_library
 from ycsbpy.databases.postgres.waits import postgres_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_TABLE,
@@ -92,10 +92,12 @@ class _Connection(SqlConnection):
     """A connection of asyncpg, with its prepared statements. A pooler lends one session of the server to many clients.
     So a statement has either no name, and is sent with each call, or a name that no other statement anywhere has."""
 
-    def __init__(self, library: Any, attempt: Attempt, *, names_statements: bool) -> None:
-        self._library, self._attempt = library, attempt
-        self._protocol = library._protocol  # noqa: SLF001  no public way to the key for cancelling
-        self._cancel_key = struct.pack(">ii", library.get_server_pid(), self._protocol.backend_secret)
+    def __init__(self, library: Any, stream: Stream, attempt: Attempt, *, names_statements: bool) -> None:
+        self._library, self._stream, self._attempt = library, stream, attempt
+        self._protocol: Any = getattr(library, "_protocol", None)  # no public way leads to the key for cancelling
+        self._cancel_key: bytes | None = None
+        if isinstance(secret := getattr(self._protocol, "backend_secret", None), int):
+            self._cancel_key = struct.pack(">ii", library.get_server_pid(), secret)
         self._names_statements = names_statements
         self._statements: dict[str, Any] = {}
 
@@ -136,9 +138,9 @@ class _Connection(SqlConnection):
         """The statement of a call that was given up; ``None`` if its answer has come at the last moment."""
         if not self.is_open():
             return PostgresLeftover(settings, self._attempt, self._cancel_key, None)
-        if not self._protocol._is_cancelling():  # noqa: SLF001  no public way
+        if hasattr(self._protocol, "_is_cancelling") and not self._protocol._is_cancelling():  # noqa: SLF001  no public way
             return None
-        return PostgresLeftover(settings, self._attempt, self._cancel_key, detach_socket(self._library))
+        return PostgresLeftover(settings, self._attempt, self._cancel_key, self._stream.detach_socket())
 
     async def leave(self) -> None:
         await self._library.close()
@@ -189,10 +191,10 @@ class Postgres(Dialect):
         return connection
 
     async def _connection(self, attempt: Attempt) -> SqlConnection:
-        library = await connect_library(self.settings, attempt)
+        library, stream = await connect_library(self.settings, attempt)
         for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
-        connection = _Connection(library, attempt, names_statements=self.names_statements)
+        connection = _Connection(library, stream, attempt, names_statements=self.names_statements)
         connection.place = f"pg at {attempt.server}"
         return connection
 

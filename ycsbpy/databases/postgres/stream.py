@@ -24,20 +24,20 @@ if TYPE_CHECKING:
     from ycsbpy.databases.postgres.login import Attempt
     from ycsbpy.databases.postgres.settings import PostgresSettings
 
-__all__ = ["Stream", "connect_library", "detach_socket"]
+__all__ = ["Stream", "connect_library"]
 
 _LONGEST_MESSAGE = 1 << 20
 
 
-async def connect_library(settings: PostgresSettings, attempt: Attempt) -> Any:
-    """A connection of asyncpg. Raises the errors of ``Handshake`` and those of asyncpg."""
+async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple[Any, Stream]:
+    """A connection of asyncpg, and the stream below it. Raises the errors of ``Handshake`` and those of asyncpg."""
     stream = Stream()
     try:
         handshake = Handshake(stream, settings, attempt)
         request = await handshake.begin()
         if request.needs_password and (settings.channel_binding != "disable" or settings.allowed_logins is not None):
             request = await handshake.authenticate(request, stream.peer_certificate)
-        return await asyncpg.connect(  # each argument that is left out would come from a variable
+        library = await asyncpg.connect(  # each argument that is left out would come from a variable
             loop=_LoopWithConnection(stream, request.message),
             host="localhost" if attempt.server.socket else attempt.server.host,
             port=attempt.server.port,
@@ -59,12 +59,11 @@ async def connect_library(settings: PostgresSettings, attempt: Attempt) -> Any:
         if isinstance(error, NeedsPythonError):
             raise ConnectionError(str(error)) from None
         raise
-
-
-def detach_socket(library: Any) -> socket.socket | None:
-    """Take the socket from an open connection of asyncpg, which must be terminated next. The server notices neither."""
-    transport: _TransportAfterStartup = library._transport  # noqa: SLF001  it is ours
-    return transport.detach()
+    if stream.handed_over is None:  # its own connection has neither our TLS nor our settings
+        library.terminate()
+        stream.abort()
+        raise ConnectionError("this version of asyncpg does not take over ycsbpy's connections; install asyncpg 0.32")
+    return library, stream
 
 
 class Stream(asyncio.Protocol):
@@ -73,6 +72,7 @@ class Stream(asyncio.Protocol):
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._transport: Any = None
+        self.handed_over: _TransportAfterStartup | None = None
         self._unread = b""
         self._has_news = asyncio.Event()
         self._end: Exception | None = None
@@ -124,6 +124,7 @@ class Stream(asyncio.Protocol):
     def hand_over(self, protocol: asyncio.Protocol, repeated: bytes) -> Any:
         """Let another protocol go on as if it had sent the first message. Returns its transport."""
         transport: Any = _TransportAfterStartup(self._transport)
+        self.handed_over = transport
         protocol.connection_made(transport)
         if self._end is None:
             self._transport.set_protocol(protocol)
@@ -131,6 +132,11 @@ class Stream(asyncio.Protocol):
         if self._end is not None:
             protocol.connection_lost(self._end)
         return transport
+
+    def detach_socket(self) -> socket.socket | None:
+        """Take the socket from asyncpg's open connection, which must be terminated next. The server notices neither."""
+        assert self.handed_over is not None
+        return self.handed_over.detach()
 
 
 class _TransportAfterStartup:
