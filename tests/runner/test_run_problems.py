@@ -400,7 +400,9 @@ def test_the_commonest_error_counts_all_kinds_of_operations_and_outcomes():
     single = ErrorCount("pay", "FAILED", "deadlock", 23)
     spread = [ErrorCount(kind, outcome, "timeout", 16) for kind in ("buy", "view") for outcome in ("FAILED", "UNKNOWN")]
     assert commonest_error([single, *spread]).error == "timeout"
-    lines = [ErrorCount(f"op{line}", "FAILED", "raised_KeyError", 16, f"shop.py:{line}: KeyError") for line in (1, 2)]
+    lines = [
+        ErrorCount(f"op{line}", "FAILED", "raised_KeyError", 16, f"shop.py:{line}: KeyError", True) for line in (1, 2)
+    ]
     assert commonest_error([single, *lines]) == single
 
 

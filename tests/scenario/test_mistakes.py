@@ -1,6 +1,7 @@
 """A mistake in a scenario's file ends a command early, and is shown as a compiler shows an error."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -9,12 +10,18 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.jobs.job import Job
+from ycsbpy.measure.count_types import merge_errors
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import Phase
+from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
 from ycsbpy.runner.stop import MISTAKE, StopSignal
+from ycsbpy.scenario.config import configured
+from ycsbpy.testing import VirtualClock
 
 SHOP = """import ycsbpy
 shop = ycsbpy.Scenario("shop", recordcount=50)
@@ -46,6 +53,7 @@ def _with_a_scenario(tmp_path, monkeypatch):
         (400, Accounting(failed=100), TYPO, 1, {}, True),
         (0, Accounting(failed=3), TYPO, 1, {}, False),
         (0, Accounting(failed=3), TYPO, 3, {}, True),
+        (27, Accounting(failed=3), TYPO, 3, {}, False),
         (990, Accounting(failed=10), TYPO, 1, {}, False),
         (990, Accounting(failed=10), TYPO, 1, {"phase": Phase.LOAD}, True),
         (0, Accounting(ok=1, failed=100), TYPO, 1, {}, False),
@@ -57,7 +65,7 @@ def _with_a_scenario(tmp_path, monkeypatch):
 def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops):
     stop = StopSignal()
     watch = Watch(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, Silent(), 0)
-    errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message)]
+    errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message, is_mistake=message == TYPO)]
     for _ in range(2):
         watch.look(seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors)
     assert (stop.reason, stop.forced) == (MISTAKE if stops else "", False)
@@ -105,3 +113,59 @@ def test_a_sweep_ends_when_all_its_scenarios_have_mistakes():
     Path("good.py").write_text(SHOP.replace("price", 'b"2"'))
     result = ycsbpy.sweep(database="memory", vary={"workload": ["shop.py", "good.py"]}, out="two")
     assert [[failure.cause for failure in each.failures] for each in result.variants] == [["mistake"], []]
+
+
+def run_beside_slow_operations(clients, *, broken_weight=0, failing_chance=0.0, failure_ms=0):
+    """A run of 8 s on a virtual clock, whose successful operations take 2.5 s."""
+    clock, scenario = VirtualClock(), ycsbpy.Scenario("slow")
+
+    @scenario.operation(weight=broken_weight)
+    async def broken(db, draw):
+        await clock.sleep_ns(failure_ms * 10**6)
+        raise KeyError
+
+    @scenario.operation(weight=100 - broken_weight)
+    async def slow(db, draw):
+        assert not draw.chance(failing_chance)
+        await clock.sleep_ns(2500 * 10**6)
+
+    workload = Job.of("run", "memory", configured([scenario], ["seed=1"])).workload
+    return clock.run(run_phase(PhasePlan(Phase.RUN, None, clients, seconds=8), workload, MemoryDriver(), clock))
+
+
+@pytest.mark.parametrize("clients", [16, 300])
+@pytest.mark.parametrize("failures", [{"broken_weight": 5}, {"failing_chance": 0.05}, {"failing_chance": 0.6}])
+def test_operations_in_flight_may_still_succeed(clients, failures):
+    summary = run_beside_slow_operations(clients, **failures)
+    assert (summary.stopped_by, summary.accounting.ok) == ("time limit", 4 * clients)
+    assert "mistake" not in {problem.cause for problem in summary.problems}
+
+
+@pytest.mark.parametrize("weight", [30, 100])
+def test_operations_in_flight_do_not_hide_a_mistake(weight):
+    assert run_beside_slow_operations(100, broken_weight=weight, failure_ms=300).stopped_by == MISTAKE
+
+
+@pytest.mark.parametrize("name", ["shop.py", "shop: 2.py"])
+def test_reports_keep_the_field_and_older_ones_gain_it(name):
+    Path(name).write_text(SHOP)
+    CliRunner().invoke(app, ["run", "memory", "-P", name, "--json", "new.json"])
+    stored = json.loads(Path("new.json").read_text())
+    assert stored["phases"][0]["errors"][0].pop("is_mistake") is True
+    Path("old.json").write_text(json.dumps(stored))
+    for report in ("new.json", "old.json"):
+        [phase] = ycsbpy.read_document(report).phases
+        assert (phase.errors[0].is_mistake, phase.problems[0].cause) == (True, "mistake")
+
+
+def test_workers_add_up_mistakes_apart_from_faults_of_the_same_name():
+    fault = ErrorCount("buy", "FAILED", "err", 1, "proxy.py:7: no backend")
+    mistake = replace(fault, example=TYPO, is_mistake=True)
+    assert merge_errors([fault, mistake], [mistake]) == (replace(mistake, count=2), fault)
+
+
+@pytest.mark.parametrize(("views", "name"), [(80, "buy"), (0, "buy"), (0, "TOTAL")])
+def test_asking_for_the_latency_of_a_failed_operation_shows_its_error(views, name):
+    summary = ycsbpy.run("shop.py", database="memory", properties={"weight.view": views}, operationcount=100, seed=1)
+    with pytest.raises(ycsbpy.YcsbpyError, match=r"shop.py:11: NameError: name 'price'"):
+        summary.p99(name)

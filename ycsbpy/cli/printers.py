@@ -15,7 +15,6 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.mistakes import is_from_scenario
 from ycsbpy.measure.problems import (
     Kind,
 )
@@ -202,7 +201,8 @@ class ForPrograms(Printer):
             self._echo(properties_lines(self._job.shown_properties(all_of_them=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
-        if not any(map(is_from_scenario, progress.error_counts)):  # a mistake may end the run before its first result
+        # A mistake may end the run before its first result.
+        if not any(error.is_mistake for error in progress.error_counts):
             self._begin()
         super().progress(progress)
 

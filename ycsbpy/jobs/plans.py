@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.settings import RunSettings
+from ycsbpy.config.settings import RunSettings, is_cache
 from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
@@ -38,6 +38,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         allowed_errors=settings.allowed_errors,
         finds_all=job.finds_all,
         allowed_misses=job.config.allowed_errors("allowmisses"),
+        stops_if_empty=not (job.existing_data or job.config.as_go_ycsb or is_cache(job.config)),
         objectives=tuple(one for one in job.objectives if shard.is_whole or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,

@@ -46,18 +46,18 @@ class ErrorLog:
 
     def __init__(self, names: Sequence[str] = KIND_NAMES) -> None:
         self._names = names
-        self._counts: dict[tuple[int, int, str], int] = {}
-        self._examples: dict[tuple[int, int, str], str] = {}
+        self._counts: dict[tuple[int, int, str, bool], int] = {}
+        self._examples: dict[tuple[int, int, str, bool], str] = {}
 
-    def add(self, kind: int, outcome: int, error: str, detail: str) -> None:
-        key = (kind, outcome, error)
+    def add(self, kind: int, outcome: int, error: str, detail: str, *, is_mistake: bool) -> None:
+        key = (kind, outcome, error, is_mistake)
         self._counts[key] = self._counts.get(key, 0) + 1
         if key not in self._examples:
             self._examples[key] = detail
 
     def put(self, kind: int, outcome: int, error: str, count: int, example: str) -> None:
         """Set the count of an error that the native engine counts."""
-        key = (kind, outcome, error)
+        key = (kind, outcome, error, False)
         self._counts[key] = count
         self._examples.setdefault(key, example)
 
@@ -68,9 +68,9 @@ class ErrorLog:
         """Return the errors, the most frequent first."""
         errors = []
         for key in sorted(self._counts, key=lambda key: (-self._counts[key], key)):
-            kind, outcome, error = key
+            kind, outcome, error, is_mistake = key
             count, example = self._counts[key], self._examples[key]
-            errors.append(ErrorCount(self._names[kind], Outcome(outcome).name, error, count, example))
+            errors.append(ErrorCount(self._names[kind], Outcome(outcome).name, error, count, example, is_mistake))
         return tuple(errors)
 
 

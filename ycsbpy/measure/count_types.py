@@ -154,22 +154,25 @@ class Series:
 
 @dataclass(frozen=True, slots=True)
 class ErrorCount:
-    """How often operations of one kind failed with an error. ``example`` is the message of the first failure."""
+    """How often operations of one kind failed with an error. ``example`` is the message of the first failure.
+    ``is_mistake`` says that a scenario's code has raised the error, or has sent a call that the server finds wrong."""
 
     kind: str
     outcome: str
     error: str
     count: int
     example: str = ""
+    is_mistake: bool = False
 
 
 def merge_errors(*parts: Iterable[ErrorCount]) -> tuple[ErrorCount, ...]:
     """Add up counts of the same kind, outcome and error; the most frequent first."""
-    merged: dict[tuple[str, str, str], ErrorCount] = {}
+    merged: dict[tuple[str, str, str, bool], ErrorCount] = {}
     for part in parts:
         for error in part:
-            key = (error.kind, error.outcome, error.error)
+            key = (error.kind, error.outcome, error.error, error.is_mistake)
             previous = merged.get(key)
             count = error.count + (previous.count if previous else 0)
-            merged[key] = ErrorCount(*key, count, (previous.example if previous else "") or error.example)
+            example = (previous.example if previous else "") or error.example
+            merged[key] = ErrorCount(error.kind, error.outcome, error.error, count, example, error.is_mistake)
     return tuple(sorted(merged.values(), key=lambda error: (-error.count, error.kind, error.error)))

@@ -1,14 +1,12 @@
 """Tells a mistake in a scenario's file from other failures, so that a command ends early and says only what is wrong.
 
-The evidence is in the figures, so the rule holds for each database, and for the sum of several workers. An error comes
-from the scenario if its message begins with the scenario's file: ``scenario/steps.py`` writes that before an exception
-of the user's code, and before a refusal that only the user can correct. A server's fault has no such place.
+The evidence is in the figures, so the rule holds for each database, and for the sum of several workers.
+``scenario/steps.py`` returns a ``MistakeResult``, which is counted as an ``ErrorCount`` with ``is_mistake``.
 """
 
 from __future__ import annotations
 
 import linecache
-import re
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -17,6 +15,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.problems import Cause, Kind, Problem, make_problem
+from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -24,14 +23,19 @@ if TYPE_CHECKING:
     from ycsbpy.measure.count_types import Accounting, ErrorCount
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["MistakeError", "always_failing", "is_from_scenario", "mistake_problems", "mistakes_among"]
+__all__ = ["RARE_SHARE", "MistakeError", "MistakeResult", "always_failing", "mistake_problems", "mistakes_among"]
 
-_PLACE = re.compile(r"(?P<file>[^:]*(?:\.py|>(?=:\d)))(?::(?P<line>\d+))?: ")
-"""A file such as ``shop.py`` or ``<stdin>``, and its line if that is known."""
-_RARE_SHARE = 0.1
+RARE_SHARE = 0.1
 """A run is still worth finishing if the failing operations are a smaller part of it."""
 _BEFORE_STATEMENT = "; the statement: "
 _LONGEST_LINE = 300
+
+
+class MistakeResult(Result):
+    """The result of an operation whose own code has raised an exception, or has sent a call that the server finds
+    wrong. This is a subclass because programs unpack a ``Result``, so that tuple cannot grow."""
+
+    __slots__ = ()
 
 
 class MistakeError(RunError):
@@ -43,27 +47,23 @@ class MistakeError(RunError):
         super().__init__("\n".join(_with_source(problem.text, files) for problem in self.problems))
 
 
-def is_from_scenario(error: ErrorCount) -> bool:
-    """Whether the scenario's code has raised the error, or has sent a call that the server finds wrong."""
-    return bool(_PLACE.match(error.example))
-
-
 def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool) -> list[str]:
     """The operations or load steps that have never succeeded, mostly because of the scenario itself. The list is empty
     if they are rare operations of a run."""
     own_errors: Counter[str] = Counter()
-    for error in filter(is_from_scenario, errors):
-        own_errors[error.kind] += error.count
+    for error in errors:
+        if error.is_mistake:
+            own_errors[error.kind] += error.count
     names = [name for name, ended in by_kind.items() if not ended.ok and 2 * own_errors[name] > ended.done]
     failed, done = sum(by_kind[name].done for name in names), sum(ended.done for ended in by_kind.values())
-    return names if is_load or failed >= _RARE_SHARE * done else []
+    return names if is_load or failed >= RARE_SHARE * done else []
 
 
 def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
     """A problem for the most frequent mistake of each of these operations. Those that share a mistake share one."""
     problems: dict[str, Problem] = {}
     for name in names:
-        error = next((one for one in summary.errors if one.kind == name and is_from_scenario(one)), None)
+        error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
         if error is not None and error.example not in problems:
             statement = _failed_statement(summary, error)
             text = error.example + (f"{_BEFORE_STATEMENT}{statement}" if statement else "")
@@ -90,9 +90,10 @@ def _failed_statement(summary: Summary, error: ErrorCount) -> str:
 def _with_source(text: str, files: Sequence[str]) -> str:
     """The line of the file stands for the statement, unless the statement is written elsewhere."""
     message, _, statement = text.partition(_BEFORE_STATEMENT)
-    place, source = _PLACE.match(message), ""
-    if place is not None and place["line"]:
-        paths = (path for path in files if Path(path).name == place["file"])
-        source = linecache.getline(next(paths, ""), int(place["line"])).strip()
+    file, _, line = message.partition(": ")[0].rpartition(":")
+    source = ""
+    if line.isdecimal():
+        paths = (path for path in files if Path(path).name == file)
+        source = linecache.getline(next(paths, ""), int(line)).strip()
     shown = source if statement in source else statement
     return f"{message}\n    {printable(shown, _LONGEST_LINE)}" if shown else message

@@ -333,6 +333,8 @@ class Summary:
 
     def _latencies(self, name: str) -> LatencyCounts:
         if name not in self.series:
+            if reason := self._why_no_success(name):
+                raise UsageError(f'this run has no series "{name}", because no such operation succeeded: {reason}')
             near = did_you_mean(name, self.series)
             raise UsageError(f'this run has no series "{name}"{near} (it has {", ".join(self.series) or "none"})')
         return self.series[name].latencies()
@@ -340,6 +342,14 @@ class Summary:
     def mean(self, name: str = TOTAL) -> float:
         """The mean latency in milliseconds."""
         return _mean(self._latencies(name)) / 1e6
+
+    def _why_no_success(self, name: str) -> str:
+        """Why an operation has no latencies; empty if its name is probably misspelt."""
+        if own_errors := [error for error in self.errors if error.kind == name]:
+            return error_text(own_errors[0])
+        if self.accounting.ok and name not in self.by_kind:
+            return ""
+        return next(map(str, self.problems), "") or next(map(error_text, self.errors), "")
 
     def p50(self, name: str = TOTAL) -> float:
         """The median latency in milliseconds."""

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import astuple
+from dataclasses import astuple, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain, plain_fields
+from ycsbpy.measure.mistakes import mistakes_among
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
@@ -49,7 +50,7 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
 def summary_from_json(data: Mapping[str, Any]) -> Summary:
     """The reverse of ``summary_to_json``. Raises ``InvalidFieldError``."""
     data = checked(dict, data)
-    return made_of(
+    summary = made_of(
         Summary,
         data,
         series=checked(_read_all_series, data.get("series"), "series"),
@@ -57,6 +58,21 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
         objectives=checked(_read_verdicts, data.get("objectives", []), "objectives"),
         windows=checked(_read_windows, data.get("windows", []), "windows"),
     )
+    if any("is_mistake" not in error for error in data.get("errors", ())):
+        return _with_mistakes_marked(summary)
+    return summary
+
+
+def _with_mistakes_marked(summary: Summary) -> Summary:
+    """Before 0.7.0, errors had no ``is_mistake``. A mistake is then known by the problem that quotes it, or as an
+    exception in an operation of a scenario."""
+    quotes = [problem.text for problem in mistakes_among(summary.problems)]
+    errors = []
+    for error in summary.errors:
+        is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)
+        is_exception = error.kind in summary.calls and error.error.startswith("raised_")
+        errors.append(replace(error, is_mistake=is_quoted or is_exception))
+    return replace(summary, errors=tuple(errors))
 
 
 def check_figures(summary: Summary) -> None:

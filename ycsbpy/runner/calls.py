@@ -109,7 +109,7 @@ def abandoned(kind: int) -> Result:
     return Result(Outcome.FAILED if kind in _READS else Outcome.UNKNOWN, error=INTERRUPTED)
 
 
-def raised(kind: int, error: Exception) -> Result:
+def raised(kind: int, error: BaseException) -> Result:
     """The result of an operation whose driver raised an exception, which the contract forbids. A write may have been
     done. The run continues."""
     outcome = Outcome.FAILED if kind in _READS else Outcome.UNKNOWN

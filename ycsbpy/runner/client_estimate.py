@@ -21,6 +21,7 @@ from ycsbpy.measure.problems import (
     TOO_FEW_CLIENTS,
     Kind,
     Problem,
+    has_problem,
     make_problem,
 )
 from ycsbpy.measure.silences import silent_ns
@@ -86,7 +87,8 @@ def too_few_clients(
     that the server has measured what its writes wait for. The caller has ruled out the client's CPU, and that the phase
     kept its target."""
     mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
-    if not mean_ns or contention(summary):
+    is_worthless = not summary.accounting.ok or has_problem(summary.problems, Kind.RECORDS_NOT_FOUND)
+    if not mean_ns or is_worthless or contention(summary):
         return None
     busy = rate * mean_ns / NS_PER_SECOND if rate else _in_flight(summary)
     if busy < _ALL_BUSY * summary.clients:

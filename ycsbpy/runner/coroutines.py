@@ -28,6 +28,9 @@ if TYPE_CHECKING:
 
 __all__ = ["run_coroutines"]
 
+_NEEDED_BY_SHORTCUT = ("_enter_task", "_leave_task")
+"""Private functions of asyncio. Without them, each call of a scenario takes a little more CPU time."""
+
 
 async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     """Run the clients of a phase and return when all have ended.
@@ -56,7 +59,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
 
     try:
         with phase.stop.listening(on_stop), DelayWatch(lambda: phase.dispenser.begun, driver) as watch:
-            await _wait_for_all(tasks)
+            await clients.wait_for_all(tasks)
     finally:
         if watchdog is not None:
             watchdog.cancel()
@@ -68,6 +71,9 @@ class _Clients(ClientLoop):
 
     def __init__(self, phase: PhaseState, methods: Methods) -> None:
         self._phase = phase
+        self._is_aborted = False
+        self._cancelled_by_others: set[object] = set()
+        """The tasks of the clients whose last operation was cancelled by a driver or by the user's code."""
         completed = phase.workload.completed
         does_nothing = getattr(completed, "__func__", None) is Workload.completed
         super().__init__(phase, methods, None if does_nothing else completed, phase.checks.check, NOT_STARTED)
@@ -84,7 +90,9 @@ class _Clients(ClientLoop):
     def start(self, number: int) -> asyncio.Task[None]:
         """Start one client. Those of a scenario mostly await calls of the engine, which take a shortcut."""
         client = self.run_one(number)
-        return asyncio.create_task(Shortcut(client) if self._phase.tallies else client)
+        if self._phase.tallies and all(hasattr(asyncio, name) for name in _NEEDED_BY_SHORTCUT):
+            return asyncio.create_task(Shortcut(client))
+        return asyncio.create_task(client)
 
     async def run_one(self, number: int) -> None:
         """Run one client: take operations and call the driver until the phase ends. ``DelayWatch`` finds users' code
@@ -93,8 +101,14 @@ class _Clients(ClientLoop):
         order = self._phase.workload.key_order
         place = None if order is None else order.place()
         try:
-            with noticing_awaits() if self._phase.tallies else nullcontext():  # only a scenario has tallies
+            with noticing_awaits() if self._phase.tallies else nullcontext() as client:  # only a scenario has tallies
+                if client is not None:
+                    self._phase.scenario_clients.append(client)
                 await self.run(place)
+                while (task := asyncio.current_task()) in self._cancelled_by_others:  # which has ended the native loop
+                    self._cancelled_by_others.remove(task)
+                    await asyncio.sleep(0)
+                    await self.run(place)
         finally:
             if place is not None:
                 place.leave()
@@ -105,19 +119,25 @@ class _Clients(ClientLoop):
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
         """The result of a call that has raised an exception or was cancelled. The native loop calls this."""
-        return raised(kind, error) if isinstance(error, Exception) else abandoned(kind)
+        if isinstance(error, asyncio.CancelledError):
+            task = asyncio.current_task()
+            if self._phase.stop.forced or self._is_aborted or task is None:
+                return abandoned(kind)
+            task.uncancel()
+            self._cancelled_by_others.add(task)
+        return raised(kind, error)
 
-
-async def _wait_for_all(tasks: list[asyncio.Task[None]]) -> None:
-    """Wait for all tasks. A second stop may have cancelled some, also between two operations. If one raises (which is a
-    bug) or the caller is cancelled, end the others first."""
-    try:
-        ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
-        for task in ended:
-            if not task.cancelled():
-                task.result()
-    except BaseException:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-        raise
+    async def wait_for_all(self, tasks: list[asyncio.Task[None]]) -> None:
+        """Wait for all tasks. A second stop may have cancelled some, also between two operations. If one raises (which
+        is a bug) or the caller is cancelled, end the others first."""
+        try:
+            ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
+            for task in ended:
+                if not task.cancelled():
+                    task.result()
+        except BaseException:
+            self._is_aborted = True
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            raise

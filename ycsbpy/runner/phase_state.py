@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
+from ycsbpy.measure.mistakes import MistakeResult
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
 from ycsbpy.runner.dispenser import Dispenser
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy._native.recording import Recorder
-    from ycsbpy._native.workload import Tally
+    from ycsbpy._native.workload import Client, Tally
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.sinks import Sinks
@@ -93,6 +94,7 @@ class PhaseState:
         self.checks = AnswerChecks(self.errors)
         self.tallies: dict[str, Tally] = {}
         """What the calls of a scenario's operations have done, by their names."""
+        self.scenario_clients: list[Client] = []
         self.retries: InsertRetries | None = None
         if plan.insert_retries.limit:
             self.retries = InsertRetries(plan.insert_retries, clock, repeats_lost=plan.phase == Phase.LOAD)
@@ -107,6 +109,12 @@ class PhaseState:
     def call_counts(self) -> dict[str, CallCounts]:
         """The tallies so far, of the operations that have occurred."""
         return {name: _counts_of(tally) for name, tally in self.tallies.items() if any(tally.sums.values())}
+
+    def operations_in_flight(self) -> dict[object, str]:
+        """The name of each operation of a scenario that is in flight, by its ``db``."""
+        names: dict[object, str] = {tally: name for name, tally in self.tallies.items()}
+        running = (client.db for client in self.scenario_clients if client.db is not None)
+        return {db: names.get(db._tally, "") for db in running}  # noqa: SLF001  hidden from users
 
     def give_up(self, operation: Operation, due_ns: int) -> None:
         """Record an operation that is too late to start, with the time that it has waited."""
@@ -161,5 +169,6 @@ class AnswerChecks:
             operation.kind = len(workload.kind_names) - 1
             result = Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND else result
         if result.outcome in (Outcome.FAILED, Outcome.UNKNOWN):
-            self._errors.add(operation.kind, result.outcome, str(result.error or "unnamed"), str(result.detail))
+            name, is_mistake = str(result.error or "unnamed"), isinstance(result, MistakeResult)
+            self._errors.add(operation.kind, result.outcome, name, str(result.detail), is_mistake=is_mistake)
         return result

@@ -141,7 +141,7 @@ class _PhaseRun:
         self._counting = counting
         driver = unwrapped(state.driver)
         unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
-        self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable)
+        self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight)
         self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
         self._clients = ClientEstimate(state.plan, observer, lambda: self._plan.summary(self._all_counts()))
         followers: list[WindowSink] = [self._objectives] if state.plan.objectives else []

@@ -82,6 +82,8 @@ class PhasePlan:
     """The clients of all shards together; 0 if there are no other shards."""
     steps: tuple[StepSize, ...] = ()
     """Those of a scenario's load. ``count`` is the sum of their records, and no block is larger than ``batch``."""
+    stops_if_empty: bool = False
+    """With ``finds_all``: whether the phase ends early if no operation finds its record."""
 
     def summary(self, counts: PhaseCounts) -> Summary:
         """The summary of a phase that has followed this plan."""

@@ -1,5 +1,5 @@
-"""Watches a phase while it runs: reports problems early, and stops a phase in which no operation succeeds or whose
-scenario has a mistake."""
+"""Watches a phase while it runs: reports problems early, and stops a phase in which no operation succeeds, whose
+table is empty, or whose scenario has a mistake."""
 
 from __future__ import annotations
 
@@ -10,8 +10,16 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
-from ycsbpy.runner.run_problems import ENOUGH_FAILURES, failed_operations, missing_records, suspected_mistakes
-from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
+from ycsbpy.ops import Phase
+from ycsbpy.runner.mistake_watch import MistakeWatch
+from ycsbpy.runner.run_problems import (
+    ENOUGH_FAILURES,
+    failed_operations,
+    misses_without_a_hit,
+    missing_records,
+    suspected_mistakes,
+)
+from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -19,6 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.summary import ErrorCount
+    from ycsbpy.runner.mistake_watch import InFlight
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
 
@@ -32,8 +41,8 @@ ENOUGH = 100
 STUCK_NS = 2 * NS_PER_SECOND
 """After this time without a successful operation, the stores are checked."""
 
-FEW_FAILURES, FEW_FAILURES_AFTER_NS = 3, 3 * NS_PER_SECOND
-"""At a low rate, this many failures are enough for a mistake after this time."""
+FEW_FAILURES, FEW_MISSES, FEW_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
+"""At a low rate, this many failures or misses are enough to stop a phase after this time."""
 
 PATIENCE_NS = 5 * NS_PER_SECOND
 """After Ctrl-C, operations in flight are given up if none has succeeded for this time. Docker kills a
@@ -44,13 +53,20 @@ class Watch:
     """Watches one phase. ``look`` is called once per window. Times are from the monotonic clock."""
 
     def __init__(
-        self, plan: PhasePlan, stop: StopSignal, observer: Observer, now_ns: int, unreachable: Unreachable | None = None
+        self,
+        plan: PhasePlan,
+        stop: StopSignal,
+        observer: Observer,
+        now_ns: int,
+        unreachable: Unreachable | None = None,
+        in_flight: InFlight = dict,
     ) -> None:
         """``unreachable`` returns the id and address of each store that cannot be reached. It may block."""
         self._plan = plan
         self._stop = stop
         self._observer = observer
         self._told: set[str] = set()
+        self._mistakes = MistakeWatch(in_flight, is_load=plan.phase == Phase.LOAD)
         self._stores = _Stores(observer)
         self._probe = None if unreachable is None else _Probe(unreachable)
         self._began_ns = self._good_ns = self._looked_ns = now_ns
@@ -68,10 +84,15 @@ class Watch:
         """Check the phase. ``by_kind`` counts the operations that have ended, ``begun`` those that began. ``lost`` are
         the stores that the native engine cannot reach."""
         ended = sum(by_kind.values(), Accounting())
-        if ended.done >= ENOUGH:
+        is_late = now_ns - self._began_ns >= FEW_AFTER_NS
+        if self._plan.stops_if_empty and self._is_table_empty(by_kind, begun - ended.done, is_late=is_late):
+            self._stop_once(MISSING_RECORDS)
+        elif ended.done >= ENOUGH:
             self._tell_once(missing_records(self._plan, by_kind, so_far=True))
         if failing := suspected_mistakes(self._plan, by_kind, errors):
-            self._stop_if_certain(now_ns, sum(by_kind[name].done for name in failing))
+            failures = {name: by_kind[name].done for name in failing}
+            if self._mistakes.is_certain(failures, begun, FEW_FAILURES if is_late else ENOUGH_FAILURES):
+                self._stop_once(MISTAKE)
         else:
             self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
         self._measure_standstill(now_ns, ended, begun)
@@ -86,10 +107,13 @@ class Watch:
         """Return all stores that could not be reached for some time, for the report."""
         return self._stores.problems(now_ns)
 
-    def _stop_if_certain(self, now_ns: int, failures: int) -> None:
-        enough = FEW_FAILURES if now_ns - self._began_ns >= FEW_FAILURES_AFTER_NS else ENOUGH_FAILURES
-        if failures >= enough and not self._stop.reason:  # a second request would interrupt the operations in flight
-            self._stop.request(MISTAKE)
+    def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, is_late: bool) -> bool:
+        enough = max(in_flight, FEW_MISSES if is_late else ENOUGH)  # a hit may take longer than a miss
+        return misses_without_a_hit(by_kind) >= enough and missing_records(self._plan, by_kind) is not None
+
+    def _stop_once(self, reason: str) -> None:
+        if not self._stop.reason:  # a second request would interrupt the operations in flight
+            self._stop.request(reason)
 
     def _measure_standstill(self, now_ns: int, ended: Accounting, begun: int) -> None:
         """Measure the time in which operations were in flight or failed and none succeeded. Time without operations

@@ -5,7 +5,6 @@ The problems are derived from the plan and the summary only, so they are the sam
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -54,6 +53,7 @@ __all__ = [
     "commonest_error",
     "cpu_advice",
     "failed_operations",
+    "misses_without_a_hit",
     "missing_records",
     "mistakes_of",
     "most_frequent",
@@ -106,8 +106,6 @@ LATE_SHARE = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
-_PLACE = re.compile(r"[^:]+:\d+: ")
-"""How the example of an exception in a scenario begins."""
 _LONGEST_EXCEPTION = 160
 
 ENOUGH_FAILURES = 10
@@ -178,13 +176,23 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
         return make_problem(Kind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
     on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
-    return make_problem(
-        Kind.RECORDS_NOT_FOUND,
-        f"{counts} found no record: perhaps nothing was loaded into this table, its load was interrupted "
-        "(load --resume continues it), recordcount is too large, or it was loaded with another insertorder, keyprefix "
-        f"or profile{on_purpose}; {FOR_A_CACHE}",
-        RunError.exit_code,
-    )
+    other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
+    if misses_without_a_hit(by_kind):
+        reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
+    else:
+        reason = (
+            "perhaps nothing was loaded into this table, its load was interrupted (load --resume continues it), "
+            + other_keys
+        )
+    text = f"{counts} found no record: {reason}{on_purpose}; {FOR_A_CACHE}"
+    return make_problem(Kind.RECORDS_NOT_FOUND, text, RunError.exit_code)
+
+
+def misses_without_a_hit(by_kind: Mapping[str, Accounting]) -> int:
+    """The number of misses if no operation has found a record, and otherwise 0. Operations that never miss, such as
+    blind updates, prove nothing."""
+    missing = sum((ended for ended in by_kind.values() if ended.not_found), Accounting())
+    return 0 if missing.ok else missing.not_found
 
 
 def _nothing_found(summary: Summary) -> Problem | None:
@@ -275,7 +283,7 @@ def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
 
 
 def _is_in_scenario(error: ErrorCount) -> bool:
-    return error.error.startswith("raised_") and bool(_PLACE.match(error.example))
+    return error.is_mistake and error.error.startswith("raised_")
 
 
 def _events(summary: Summary) -> list[Problem]:

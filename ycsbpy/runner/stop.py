@@ -16,6 +16,7 @@ __all__ = [
     "INTERRUPT",
     "LOW_DISK",
     "MISSED_OBJECTIVE",
+    "MISSING_RECORDS",
     "MISTAKE",
     "NO_PROGRESS",
     "REFUSED_CALL",
@@ -32,6 +33,7 @@ LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"
 INCOMPLETE_STEP = "an incomplete step"
+MISSING_RECORDS = "missing records"
 MISTAKE = "a mistake in the scenario"
 
 

@@ -13,8 +13,10 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import Sessions, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
+from ycsbpy.measure.mistakes import MistakeResult
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
+from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
 from ycsbpy.scenario.client_count import ALL_CLIENTS
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_mistake
 from ycsbpy.scenario.definition import checked_tables
@@ -125,6 +127,7 @@ class Performer(StepCall):
         self._is_transaction = bool(step.transaction) and not table.is_raw
         mode = table.mode(step.transaction) if self._is_transaction else None
         db_type = RepeatingDb if isinstance(table, RepeatingTable) else Db
+        function = failing_if_cancelled_inside(function)
         super().__init__(function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CLIENT, done=_DONE)
         if table.has_sessions:
             self.tally.statements = table.access.statements
@@ -137,9 +140,10 @@ class Performer(StepCall):
         failure = database_failure(db, of_transaction)
         if failure is None:
             name = f"raised_{type(error).__name__}"
-            return Result(Outcome.FAILED, error=name, detail=exception_text(self._step, error))
+            return MistakeResult(Outcome.FAILED, error=name, detail=exception_text(self._step, error))
         if is_mistake(db, of_transaction):
-            return failure._replace(detail=exception_text(self._step, of_transaction or db._failure or error))  # noqa: SLF001
+            detail = exception_text(self._step, of_transaction or db._failure or error)  # noqa: SLF001
+            return MistakeResult(failure.outcome, error=failure.error, detail=detail)
         return failure
 
 

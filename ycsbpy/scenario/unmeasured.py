@@ -13,6 +13,7 @@ from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import CANNOT_WRITE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.awaits import noticing_awaits
+from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
 from ycsbpy.scenario.db import Db, Table, check_calls, database_failure, is_mistake
 from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
 
@@ -49,7 +50,7 @@ async def call_with(db: Db, function: Function) -> Any:
     """Return the result of ``function(db)``. Raises its exceptions, and those of calls that it has overlooked."""
     with noticing_awaits() as client:
         client.db = db
-        answer = await function(db)
+        answer = await failing_if_cancelled_inside(function)(db)
     check_calls(db)
     if db._table.has_sessions:  # noqa: SLF001  hidden from users
         db._calls.check_ended()  # noqa: SLF001

@@ -1,0 +1,30 @@
+"""Tells a cancellation by ycsbpy from the ``CancelledError`` of a task or future that the user's code has cancelled."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ycsbpy.scenario.definition import Function
+
+__all__ = ["failing_if_cancelled_inside"]
+
+
+class CancelledError(Exception):
+    """Stands for asyncio's class of this name, which would end the caller's task because it is no ``Exception``."""
+
+
+def failing_if_cancelled_inside(function: Function) -> Function:
+    """Wrap a user's function, so that awaiting a cancelled task fails like any other uncaught exception."""
+
+    async def call(*arguments: object) -> Any:
+        try:
+            return await function(*arguments)
+        except asyncio.CancelledError as error:
+            task = asyncio.current_task()
+            if task is None or task.cancelling():
+                raise
+            raise CancelledError("an awaited task was cancelled").with_traceback(error.__traceback__) from None
+
+    return call
