@@ -19,6 +19,7 @@ from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep_result import SweepResult, with_names_of_servers
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.variants import Point, Variant
+from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
 
 OLD, NEW = "tidb://root@db1/test", "tidb://root@db2/test"
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None, sql_scenario="oltp")
@@ -181,3 +182,21 @@ def test_the_warnings_of_drivers_name_unused_settings():
     warnings = ("--vary: pg.sslmode: has no effect: no TLS", "redis.max_redirects has no effect without a cluster")
     found = unused_settings(replace(report().document, warnings=warnings))
     assert found == {"pg.sslmode": "no TLS", "redis.max_redirects": "without a cluster"}
+
+
+def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
+    tpcc = IDENTITIES["tpcc"]
+    old, new = report(1, {CHECKSUM: tpcc.checksum_in_0_6}, sql_scenario=""), report(2, {CHECKSUM: tpcc.checksum})
+    mixed = Variant({"database": OLD}, (Point.of(old), Point.of(new)))
+    result = SweepResult((mixed, variant(new, database=NEW)))
+    first, second = records(result)
+    assert (result.best, first["qps"], second["rate_verdict"]) == ([], "", "different work")
+    assert first["warning"] in compare_documents([old], [new]).warnings
+    assert (result.problems[0].kind, result.problems[0].text) == (Kind.UNEQUAL_RUNS, first["warning"])
+
+
+def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
+    old = {CHECKSUM: IDENTITIES["oltp"].checksum}
+    runs = variant(report(1, old), database=OLD), variant(report(1, old | {"index_first": "false"}), database=NEW)
+    (problem,) = SweepResult(runs).problems
+    assert (problem.kind, problem.text.split()[-1]) == (Kind.UNEQUAL_RUNS, "index_first")
