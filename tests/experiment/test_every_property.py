@@ -25,10 +25,17 @@ SAMPLES = {
     Kind.DURATION: "10ms",
     Kind.SECONDS: "1",
 }
-QUICK = {"target": "100000", "stages": "10ms:1000", "startat": "1", "warmuptime": "0", "metrics.listen": "127.0.0.1:0"}
+QUICK = {"target": "100000", "stages": "1m:1000", "startat": "1", "warmuptime": "0", "metrics.listen": "127.0.0.1:0"}
+QUICK["maxexecutiontime"] = "1m"  # the run ends by its count
 QUICK["tikv.pd"] = f"127.0.0.1:{2379 + int(os.environ['YCSBPY_PORT_OFFSET'])}"  # which the tests have reserved
 """Instead of examples that take time, or name another address."""
 NAMES = sorted(name.replace("*", "one") for name in PROPERTY_TABLE)
+REFUSED = {
+    *("check.after", "dataintegrity", "fieldlengthdistribution", "maxkeylength", "minkeylength", "shard", "slo"),
+    *("tikv.type", "writelog"),
+}
+"""The samples of these properties need another setting or another database. All other samples must run."""
+NOT_VARIED = {"db", "startat", "workload"}
 
 
 def sample(name):
@@ -56,18 +63,21 @@ def vary(name, text, *more):
 
 
 def run(name, value):
+    """Whether the value runs. A refusal must be one line."""
     try:
         ycsbpy.run("workloada", database="memory", properties=SMALL | {name: value})
     except YcsbpyError as error:
         assert "\n" not in str(error)  # noqa: PT017  most values run
+        return False
+    return True
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", NAMES)
 def test_a_value_runs_or_is_refused(name):
     text = sample(name)
-    vary(name, text)
-    run(name, enum.StrEnum("Choice", {"ONE": text}).ONE)
+    assert vary(name, text).exit_code == (2 if name in REFUSED | NOT_VARIED else 0)
+    assert run(name, enum.StrEnum("Choice", {"ONE": text}).ONE) == (name not in REFUSED)
     if (
         name not in QUICK
         and PROPERTY_TABLE.get(name)
