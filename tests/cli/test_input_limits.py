@@ -102,7 +102,7 @@ def test_a_full_memory_fails_only_its_run_of_a_sweep(monkeypatch):
 def test_a_load_that_nearly_fits_into_ulimit_does_not_crash(more, code, message):
     line = f"ulimit -v 800000; exec {sys.executable} -m ycsbpy load memory -P workloada -p recordcount=7500 {more}"
     done = subprocess.run(["sh", "-c", f"{line} -p fieldlength=10000"], capture_output=True, text=True, check=False)
-    [error] = done.stderr.splitlines()
+    [error] = [line for line in done.stderr.splitlines() if " ops/s " not in line]  # a slow load shows progress
     assert (done.returncode, message in error) == (code, True)
 
 
