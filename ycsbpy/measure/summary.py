@@ -29,7 +29,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
-from ycsbpy.measure.sql_throughput import throughputs
+from ycsbpy.measure.sql_throughput import queries
 from ycsbpy.measure.stage_figures import StageFigures, stage_figures
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -439,6 +439,16 @@ def summary_of(counts: PhaseCounts) -> Summary:
     if counts.records_by_kind:  # each step of a load has a last block, and may have smaller blocks
         values["short_batch"] = counts.accounting.ok * counts.batch - sum(counts.records_by_kind.values())
     return Summary(**values)
+
+
+def throughputs(summary: Summary) -> dict[str, float]:
+    """Those of ``tps``, ``qps`` and ``tpmc`` that apply to a phase."""
+    if not summary.sql_scenario or summary.phase == "load" or not summary.elapsed_ns:
+        return {}
+    counts = {"tps": summary.accounting.ok, "qps": sum(map(queries, summary.calls.values()))}
+    if summary.sql_scenario == "tpcc" and "new_order" in summary.by_kind:
+        counts["tpmc"] = 60 * summary.by_kind["new_order"].ok
+    return {name: count / summary.seconds for name, count in counts.items()}
 
 
 def counts_of(summary: Summary) -> PhaseCounts:

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import load_text
 from ycsbpy.measure.problems import Kind, has_problem
-from ycsbpy.measure.sql_throughput import TITLES, throughputs
-from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text
+from ycsbpy.measure.sql_throughput import TITLES
+from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, throughputs
 from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.table_regions import store_lines

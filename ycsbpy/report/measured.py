@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.sql_throughput import throughputs
+from ycsbpy.measure.summary import throughputs
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import settings_as_today

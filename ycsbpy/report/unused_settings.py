@@ -30,7 +30,7 @@ _FOR_RAND_TYPES = {
 
 def unused_settings(document: Document) -> dict[str, str]:
     """The name of each setting without effect, with the reason."""
-    unused = {}
+    unused: dict[str, str] = {}
     for patterns, reason in _unmet_conditions(document):
         for pattern in patterns.split():
             unused |= dict.fromkeys(matching(document.everything, pattern), reason)

@@ -219,14 +219,14 @@ def test_a_load_that_0_6_has_left_in_its_second_table_is_resumed(restored, files
     database.assert_is_empty()
 
 
-def continue_sweep(database, folder, exit_code=0):
+def continue_sweep(database, folder):
     """The address is among the settings of a sweep, so a proxy listens on the port that the release had."""
     first = (folder / "threadcount=1.1.json").read_bytes()
     _, url, *flags = json.loads(first)["environment"]["arguments"]
     port = urlsplit(url).port
     assert until(lambda: is_free("127.0.0.1", port), 120)
     with Proxy(database.server.port, own_port=port):
-        output = command(url, f"sweep {' '.join(flags[: flags.index('--out')])} --out {folder}", exit_code)
+        output = command(url, f"sweep {' '.join(flags[: flags.index('--out')])} --out {folder}")
     assert (folder / "threadcount=1.1.json").read_bytes() == first
     return output
 
@@ -241,11 +241,11 @@ def test_a_killed_sweep_of_0_6_is_continued_and_drops_its_tables(restored, files
 
 
 @on_sql
-def test_a_killed_sweep_of_a_model_that_now_sends_other_work_is_refused_and_dropped(restored, files_0_6):
+def test_a_killed_sweep_of_a_model_that_now_sends_other_work_is_continued_with_a_warning(restored, files_0_6):
     database = restored("tpcc-sweep", files_0_6, "released_tpcc_sweep")
-    refusal = continue_sweep(database, files_0_6 / f"{database.server.name}.tpcc.sweep", exit_code=2)
-    [table] = re.findall(r"--table (sweep_\w+)", refusal)
-    command(database.address, f"drop -P tpcc --table {table} --yes")
+    folder = files_0_6 / f"{database.server.name}.tpcc.sweep"
+    assert "tpcc sent other statements" in continue_sweep(database, folder)
+    assert read_document(str(folder / "threadcount=2.1.json")).phases[0].qps
     database.assert_is_empty()
 
 
