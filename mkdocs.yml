@@ -36,6 +36,7 @@ nav:
   - Coming from:
       - coming-from-go-ycsb.md
       - coming-from-ycsb.md
+      - coming-from-sysbench.md
       - coming-from-pgbench.md
   - Run a benchmark:
       - databases.md

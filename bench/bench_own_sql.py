@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, NamedTuple
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
 from contestants import usage, without_start
-from database_tools import DATABASES
+from database_tools import DATABASES, sysbench_login
 from harness import machine
 from rounds import times_less, with_range
 from serverkit import arguments
@@ -61,10 +61,7 @@ def pgbench(server: Server, rows: int) -> Commands:
 
 
 def sysbench(server: Server, rows: int) -> Commands:
-    driver, database = ("mysql", "test") if server.database == "mysql" else ("pgsql", "postgres")
-    login = {"host": "127.0.0.1", "port": server.port, "user": "root", "db": database}
-    start = ["sysbench", "oltp_read_write", f"--db-driver={driver}", f"--table-size={rows}", "--rand-type=uniform"]
-    start += [f"--{driver}-{name}={value}" for name, value in login.items()]
+    start = ["sysbench", "oltp_read_write", *sysbench_login(server), f"--table-size={rows}", "--rand-type=uniform"]
     run = [*start, f"--threads={CLIENTS}", "--time=0"]
     return Commands([*start, "prepare"], lambda count: [*run, f"--events={count}", "run"])
 

@@ -19,6 +19,7 @@ TESTS = (
     *("insert", "delete", "select_random_points", "select_random_ranges"),
 )
 RAND_TYPES = ("uniform", "gaussian", "special", "pareto", "zipfian")
+MOST_ROWS = 2_000_000_000
 
 
 def table_names(tables: int, table_prefix: str) -> list[str]:
@@ -32,7 +33,7 @@ def table_names(tables: int, table_prefix: str) -> list[str]:
 oltp = Scenario("oltp", recordcount=10_000, tables=table_names)
 oltp.parameter("tables", 1, "The number of tables, each with recordcount rows.", minimum=1, maximum=200, subset=True)
 oltp.parameter("point_selects", 10, "The reads of single rows in a transaction.", minimum=0)
-oltp.parameter("range_size", 100, "The rows that a range query reads.", minimum=1)
+oltp.parameter("range_size", 100, "The rows that a range query reads.", minimum=1, maximum=10**8)
 oltp.parameter("test", "read_write", "The name of sysbench's test, without oltp_.", choices=TESTS)
 oltp.parameter("table_prefix", "", "With sbtest, use the tables that sysbench has prepared.")
 oltp.derive("names", table_names)
@@ -59,6 +60,10 @@ class Keys:
     rand_spec_res: int = 75
     rand_pareto_h: float = 0.2
     rand_zipfian_exp: float = 0.8
+
+    def __post_init__(self) -> None:
+        if not 1 <= self.recordcount <= MOST_ROWS:
+            raise UsageError(f"recordcount: must be from 1 to {MOST_ROWS:,}, because the ids have 32 bits")
 
     def one(self, draw: Draw) -> int:
         return 1 + self.below(draw, self.recordcount)
@@ -164,6 +169,7 @@ async def create_index(db: Db, table: str) -> None:
 
 @oltp.before_run
 async def dialect(db: Db) -> str:
+    """The versions of MySQL, MariaDB and TiDB begin with a number, and that of PostgreSQL with its name."""
     [(version,)] = await db.sql("SELECT version()")
     return "mysql" if version[0].isdigit() else "postgres"
 
@@ -191,7 +197,7 @@ oltp.parameter("non_index_updates", 1, "The updates of the column c.", minimum=0
 oltp.parameter("delete_inserts", 1, "The rows that a transaction deletes and inserts again.", minimum=0)
 oltp.parameter("random_points", 10, "select_random_points: the keys of a query.", minimum=1, maximum=10_000)
 oltp.parameter("number_of_ranges", 10, "select_random_ranges: the ranges of a query.", minimum=1, maximum=1000)
-oltp.parameter("delta", 5, "select_random_ranges: the width of a range.", minimum=0)
+oltp.parameter("delta", 5, "select_random_ranges: the width of a range.", minimum=0, maximum=10**8)
 
 MISSING = "missing rows"
 
@@ -305,10 +311,14 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str,
     if not auto_inc:
         row = random.randrange(-(2**31), 0)  # noqa: S311  not from draw: a second run with the same seed needs new ids
         await db.sql(insert_statement(table), row, *values)
-    elif dialect == "mysql":
-        await db.sql(insert_statement(table), 0, *values)
-    else:
-        await db.sql(f"INSERT INTO {table} (k, c, pad) VALUES ($1, $2, $3)", *values)
+        return
+    try:
+        if dialect == "mysql":
+            await db.sql(insert_statement(table), 0, *values)
+        else:
+            await db.sql(f"INSERT INTO {table} (k, c, pad) VALUES ($1, $2, $3)", *values)
+    except Exception as error:  # only random ids are expected to collide
+        raise UsageError(f"the server chose no new id for {table}; try auto_inc=false") from error
 
 
 @oltp.operation(weight=if_chosen("delete"))

@@ -56,7 +56,7 @@ TABLES = {
 }
 
 tpcc = Scenario("tpcc", tables=list(TABLES))
-tpcc.parameter("warehouses", 1, "The number of warehouses.", minimum=1)
+tpcc.parameter("warehouses", 1, "The number of warehouses.", minimum=1, subset=True)
 tpcc.parameter("items", 100_000, "The number of items; fewer are for quick trials.", minimum=1, maximum=100_000)
 tpcc.parameter("customers", 3000, "The customers of a district; fewer are for quick trials.", minimum=1, maximum=3000)
 tpcc.parameter("random_warehouse", False, "Draw a warehouse for each transaction, as go-tpc does.")
@@ -441,6 +441,22 @@ CONDITIONS = {  # the rows that each condition is about, and what must be true o
     ),
     12: ("tpcc_customer", f"c_balance + c_ytd_payment = {DELIVERED_TO_CUSTOMER}"),
 }
+WAREHOUSE_COLUMNS = {
+    "tpcc_warehouse": "w_id",
+    "tpcc_stock": "s_w_id",
+    "tpcc_district": "d_w_id",
+    "tpcc_customer": "c_w_id",
+    "tpcc_orders": "o_w_id",
+    "tpcc_order_line": "ol_w_id",
+}
+
+
+def count_query(rows: str, warehouses: int) -> str:
+    """Counts the rows of a table or a join in the first warehouses, because a command may use fewer than the load."""
+    column = WAREHOUSE_COLUMNS.get(rows.partition(" ")[0])
+    if column is None:
+        return f"SELECT COUNT(*) FROM {rows}"
+    return f"SELECT COUNT(*) FROM {rows} WHERE {column} <= {warehouses}"
 
 
 @tpcc.check
@@ -453,17 +469,17 @@ async def tables_are_whole(db: Db, warehouses: int, items: int, customers: int) 
         "tpcc_customer": warehouses * DISTRICTS * customers,
     }
     for table, size in sizes.items():
-        [(rows,)] = await db.sql(f"SELECT COUNT(*) FROM {table}")
+        [(rows,)] = await db.sql(count_query(table, warehouses))
         assert rows == size, f"{table} has {rows:,} rows instead of {size:,}"
 
 
 @tpcc.check
-async def data_are_consistent(db: Db, customers: int) -> str:
+async def data_are_consistent(db: Db, warehouses: int, customers: int) -> str:
     """Each condition is one statement, which sees one moment, so this holds during a run too."""
     broken = []
     for number, (rows, condition) in CONDITIONS.items():
         values = [delivered_orders(customers)] if "$1" in condition else []
-        [(wrong,)] = await db.sql(f"SELECT COUNT(*) FROM {rows} WHERE ({condition}) IS NOT TRUE", *values)
+        [(wrong,)] = await db.sql(f"{count_query(rows, warehouses)} AND ({condition}) IS NOT TRUE", *values)
         if wrong:
             broken.append(f"condition {number} fails for {wrong:,} rows")
     assert not broken, ", ".join(broken)

@@ -53,6 +53,11 @@ _FLAGS = {
 }
 """What we have, and the flags of other tools for it. A letter is here only if the tools agree on its meaning."""
 _OF_CONNECTION = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
+_OF_OLTP = re.compile(
+    r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"
+    r"|(simple|sum|order|distinct|number_of)_ranges|(non_)?index_updates|delete_inserts|random_points|delta"
+)
+"""The options of sysbench that are parameters of the model ``oltp``."""
 _EXTRA_ARGUMENTS = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
 _LEAST_SIMILARITY = 0.82
 
@@ -86,6 +91,8 @@ def _flag_hint(flag: str, command: click.Command) -> str:
     meant = next((ours for ours, others in _FLAGS.items() if flag in others.split()), "")
     if meant == _URL or _OF_CONNECTION.fullmatch(flag):
         return _connection_hint(usages)
+    if _OF_OLTP.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
+        meant = f"-p {parameter}=… with -P oltp"
     if not meant and (entry := PROPERTY_TABLE.get(meant_property(flag.lstrip("-"), PROPERTY_TABLE))):
         meant = entry.flag or f"-p {entry.name}=…"
     if meant.partition(" ")[0] in usages:

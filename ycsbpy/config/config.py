@@ -24,7 +24,7 @@ from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, r
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
-from ycsbpy.config.shipped_workloads import shipped_models, shipped_workload, shipped_workloads
+from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, shipped_models, shipped_workload, shipped_workloads
 from ycsbpy.config.unknown_names import Misnomer, hint_for
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
@@ -37,7 +37,8 @@ __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", 
 
 _NO_WORKLOADS = {
     ".sql": 'a few lines of Python run it: see "A file of statements" in docs/own-statements.md',
-    **dict.fromkeys((".lua", ".js"), "docs/coming-from-pgbench.md shows how to translate a script"),
+    ".js": "docs/coming-from-pgbench.md shows how to translate a script",
+    ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from-sysbench.md to translate a script",
     ".jsonl": "ycsbpy replay runs a trace",
 }
 """The endings of files that people pass to ``-P``, with what helps."""
@@ -397,7 +398,7 @@ def _find_file(name: str) -> tuple[Path, str]:
     if base == Path(base).name and (shipped := shipped_workload(base)) is not None:
         return shipped, f"{_SHIPPED}{base}"
     known = [*shipped_workloads(), *shipped_models()]
-    hint = did_you_mean(base, known) or (f"; shipped are {', '.join(known)}" if known else "")
+    hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (f"; shipped are {', '.join(known)}" if known else "")
     if os.path.isfile(f"{name}.py"):  # noqa: PTH113  it raises nothing
         hint = f'; did you mean "{shown_name}.py"?'
     raise UsageError(f"{place} {shown_name}: no such file, and no shipped workload of that name{hint}")

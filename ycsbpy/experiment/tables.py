@@ -168,7 +168,10 @@ class Tables:
             wanted = Description.of(config)
             unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
             known = {name: text for name, text in wanted.properties.items() if name not in unknown}
-            fits = known == stored.properties and stored.of_load.items() <= wanted.of_load.items()
+            fits = (
+                known == {**stored.properties, **stored.subset_for(config)}
+                and stored.of_load.items() <= wanted.of_load.items()
+            )
             fits = fits and not config.was_set("presplit")
         return config, fits and self._are_alike and not is_empty(database, config)
 

@@ -17,6 +17,7 @@ from ycsbpy.jobs.job import Completion, Job
 from ycsbpy.tables.as_loaded import as_loaded
 from ycsbpy.tables.description import may_be_cured
 from ycsbpy.tables.resume import rest_of_load
+from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -61,6 +62,8 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
     """The job that continues the table's load. This or the job raises ``LoadComplete``; and ``UsageError`` if the
     progress is not stored, or if the configuration contradicts that load."""
     if not is_described(database, config, driver):
+        if isinstance(config, ConfigWithWorkload):
+            config.for_command("load")  # its refusal says more
         raise NotSupportedError(
             "--resume: needs a database that keeps the progress of loads, without --ignore-manifest"
         )

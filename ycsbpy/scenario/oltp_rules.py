@@ -20,7 +20,17 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["check_may_drop", "for_load", "for_run", "is_oltp", "with_implied_values", "without_unused_steps"]
+__all__ = [
+    "check_may_drop",
+    "for_load",
+    "for_run",
+    "implied_by_parts",
+    "is_oltp",
+    "with_implied_values",
+    "without_unused_steps",
+]
+
+_IN_PARTS = "a load in parts"
 
 
 def is_oltp(config: Config) -> bool:
@@ -59,18 +69,39 @@ def for_load(config: LoadConfig) -> Config:
         # Another part may be loaded by an earlier release, or with another recordcount.
         values = {name: text for name, text in IDENTITIES["oltp"].earlier_values if not config.was_set(name)}
         for name, text in values.items():
-            adapted = adapted.with_value(name, text, "a load in parts")
+            adapted = adapted.with_value(name, text, _IN_PARTS)
         used = ", ".join(f"{name}={text}" for name, text in values.items())
         adapted = adapted.with_warning(f"a load in parts has {used}; --workers keeps the defaults")
     return adapted
 
 
-def for_run(config: Config) -> Config:
-    """Return the configuration of a run. No manifest tells the size of sysbench's tables."""
-    if config.value("table_prefix") and config.is_example("recordcount"):
+def implied_by_parts(config: Config) -> list[str]:
+    """The parameters that ``for_load`` has set. Any completely loaded table also works with their values, so a load
+    that adds rows to such a table may change them."""
+    return [name for name in config.settings if config.origin(name) == _IN_PARTS]
+
+
+def for_run(config: LoadConfig) -> Config:
+    """Return the configuration of a run, with its warnings. Raises ``UsageError`` if its test has no statement."""
+    counts = _statement_counts(config)
+    if counts and not any(map(config.integer, counts)) and config.number(f"weight.{config.text('test')}"):
+        raise config.error(counts[0], f"is 0, and so the test {config.text('test')} would send no query")
+    unused = filter(config.was_set, config.parameter_roles()["unused_parameters"])
+    warnings = [f"{name}: has no effect: the test {config.text('test')} does not use it" for name in unused]
+    if config.value("table_prefix") and config.is_example("recordcount"):  # no manifest tells the size
         used = f"the first {config.integer('recordcount'):,} rows of each table are used"
-        return config.with_warning(f"{used}; set recordcount to sysbench's --table-size")
-    return config
+        warnings.append(f"{used}; set recordcount to sysbench's --table-size")
+    return replace(config, warnings=(*config.warnings, *warnings))
+
+
+def _statement_counts(config: Config) -> list[str]:
+    """The parameters that count the statements of the chosen test; none if it always sends one."""
+    reads, writes = ["point_selects"], ["index_updates", "non_index_updates", "delete_inserts"]
+    if config.boolean("range_selects"):
+        reads += ["simple_ranges", "sum_ranges", "order_ranges", "distinct_ranges"]
+    counts = {"read_only": reads, "write_only": writes, "read_write": reads + writes}
+    counts |= {"update_index": ["index_updates"], "update_non_index": ["non_index_updates"]}
+    return counts.get(config.text("test"), [])
 
 
 def check_may_drop(config: Config) -> None:

@@ -20,7 +20,7 @@ from ycsbpy.version import __version__
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.errors import UsageError
@@ -205,12 +205,12 @@ class Description:
         """The parameters of the schema whose values the release that has loaded the table did not store."""
         return _schema_parameters(config) if self.of_schema is None else []
 
-    def check_same_schema(self, config: Config) -> None:
+    def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
         """Raise ``PropertyError`` if a load that adds to these tables would describe them with another schema."""
         usual = {name: text for name, text in _usual_values(config).items() if name in _schema_parameters(config)}
         wanted, loaded = usual | description_of(config), {**usual, **self.properties}
         for name in (*(self.of_schema or ()), *usual):
-            if wanted.get(name, stored := loaded.get(name, "")) != stored:
+            if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
                 _raise_contradiction(config, name, f"was created with {printable(stored)}; repeat that, or drop it")
 
     def applies_to(self, config: Config) -> bool:

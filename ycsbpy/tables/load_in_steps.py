@@ -93,7 +93,9 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
     as_loaded = config.with_value("recordcount", table.description.properties["recordcount"], "")
     now = _counts(cast("LoadConfig", as_loaded))
     end = max(part.recordcount for part in parts)
-    noted = _noted_steps(table) or [["", end]]
+    noted = _noted_steps(table)
+    if not noted or (len(noted) == 1 and not config.has_order and now[0][1] == end):  # a later load has added records
+        noted = [["", end]]
     then = {str(step[0]): step[1] for step in noted}
     renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]
     advice = how_to_start_anew(table)

@@ -16,6 +16,7 @@ from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.load import ScenarioLoad
+from ycsbpy.scenario.oltp_rules import implied_by_parts
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.tables.created_note import CreatedNote
@@ -112,7 +113,9 @@ class ScenarioLife(Life):
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.description is not None:
-            table.description.check_same_schema(job.config)
+            earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), looks_at_tables=False)
+            implied = implied_by_parts(job.config) if earlier.condition is Condition.COMPLETE else ()
+            table.description.check_same_schema(job.config, except_for=implied)
 
     async def _state_for_load(self, table: Table, config: Config) -> TableState:
         """Raises ``UsageError`` if somebody else has a table with one of the scenario's names."""

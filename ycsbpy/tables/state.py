@@ -80,8 +80,10 @@ def _state_by_progress(table: Table, config: Config, records: range | None) -> T
         return TableState(Condition.NOT_LOADED)
     if text := unfinished_steps_text(table, parts):
         return TableState(Condition.INCOMPLETE, text)
-    if records is None or (isinstance(config, LoadConfig) and config.subset_properties()):  # a subset is no first part
+    if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
+    elif isinstance(config, LoadConfig) and config.subset_properties():  # a subset has records all over the load
+        records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
     if rest := range(first_missing(parts, records.start), planned):
         text = (

@@ -34,6 +34,10 @@ STATEMENTS = {
         "update_index": {"UPDATE": 1},
         "update_non_index": {"UPDATE": 1},
         "read_write": READS | WRITES,
+        "insert": {"INSERT": 1},
+        "delete": {"DELETE": 1},
+        "select_random_points": {"SELECT": 1},
+        "select_random_ranges": {"SELECT": 1},
     },
     "tpcb": {"select_only": {"SELECT": 1}},
 }
@@ -114,6 +118,10 @@ def test_tpcc_keeps_its_conditions_and_notices_each_broken_one(server):
     invoke(server, "run -P tpcc --threads 4 --check --seed 1", operationcount=200, diagnosis=False)
     [(deliveries,)] = answer_of(server, lambda db: db.sql("SELECT SUM(c_delivery_cnt) FROM tpcc_customer"))
     assert deliveries > 0
+    server.sql("UPDATE tpcc_warehouse SET w_ytd = 0 WHERE w_id = 2; DELETE FROM tpcc_stock WHERE s_w_id = 2")
+    invoke(server, "run -P tpcc --check", warehouses=1, operationcount=10, diagnosis=False)
+    server.sql("UPDATE tpcc_warehouse SET w_ytd = 0")
+    assert "condition 1 fails for 1 row" in invoke(server, "verify data -P tpcc", 3, warehouses=1).output
     invoke(server, "drop --yes -P tpcc")
 
 

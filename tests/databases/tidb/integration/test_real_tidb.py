@@ -131,6 +131,13 @@ def test_the_table_is_split_also_after_dropdata(server, app, table):
     assert regions(server, table) == 4
 
 
+def test_each_table_of_oltp_is_split_and_all_nodes_choose_new_ids(server, app):
+    invoke(app, "load -P oltp --pre-split 3 --threads 4", tables=2, recordcount=30, dropdata=True)
+    assert min(regions(server, "oltp_rows"), regions(server, "oltp_rows2")) >= 3
+    invoke(app, "run -P oltp_insert --threads 4 --check", operationcount=20)
+    invoke(app, "drop --yes -P oltp")
+
+
 def test_both_parts_of_a_nonclustered_table_are_split(server, app, table):
     columns = "YCSB_KEY varchar(64) PRIMARY KEY NONCLUSTERED, field0 varchar(100)"
     server.sql(f"CREATE TABLE {table} ({columns}) SHARD_ROW_ID_BITS = 4")

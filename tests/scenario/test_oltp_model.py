@@ -1,0 +1,95 @@
+"""The model oltp without a server: its distributions, the order of its load, and its refusals."""
+
+import pytest
+from click.testing import CliRunner
+
+from ycsbpy._native.workload import DrawSource
+from ycsbpy.cli.app import app
+from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
+from ycsbpy.ops import Phase
+from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.steps import call_plain
+
+ZIPF = [rank**-0.8 for rank in range(1, 1001)]
+
+
+def keys_for(properties):
+    config = configured(["oltp"], ["recordcount=1000", *properties.split()])
+    return call_plain(config.scenario._derived["keys"], config.scenario, config)
+
+
+def test_each_test_has_its_name_in_sysbench():
+    assert sorted(SYSBENCH_TESTS.values()) == sorted(configured(["oltp"]).properties["test"].choices)
+    for name, test in SYSBENCH_TESTS.items():
+        assert configured([name]).make_workload(0).operation_names(Phase.RUN) == [test]
+
+
+@pytest.mark.parametrize(
+    ("properties", "first", "last", "share"),
+    [
+        ("rand_type=uniform", 1, 200, 0.2),
+        ("rand_type=gaussian", 418, 583, 0.68),  # the standard deviation is a twelfth
+        ("rand_type=special", 498, 506, 0.76),
+        ("rand_type=special rand_spec_res=100 rand_spec_pct=100", 1, 500, 0.5),
+        ("rand_type=pareto", 1, 200, 0.8),
+        ("rand_type=pareto rand_pareto_h=0.1", 1, 100, 0.9),
+        ("rand_type=zipfian", 1, 10, sum(ZIPF[:10]) / sum(ZIPF)),
+    ],
+)
+def test_the_share_of_draws_in_a_range(properties, first, last, share):
+    keys, draw = keys_for(properties), DrawSource(1, Phase.RUN).draw(0)
+    drawn = [keys.one(draw) for _ in range(10_000)]
+    assert 1 <= min(drawn) <= max(drawn) <= 1000
+    assert sum(first <= key <= last for key in drawn) / len(drawn) == pytest.approx(share, abs=0.015)
+    assert keys_for(f"{properties} recordcount=1").one(draw) == 1
+    assert all(250 <= keys.of_client(draw, 1, 4) <= 500 for _ in range(100))
+
+
+@pytest.mark.parametrize(
+    ("parallel_tables", "rows"),
+    [
+        (True, [("", 1), ("", 1000), ("2", 1), ("2", 1000), ("", 1001), ("", 1002), ("2", 1001), ("2", 1002)]),
+        (False, [("", 1), ("", 1000), ("", 1001), ("2", 998), ("2", 999), ("2", 1000), ("2", 1001), ("2", 1002)]),
+    ],
+)
+def test_the_order_of_the_load(parallel_tables, rows):
+    """Interrupted loads depend on this order."""
+    config = configured(["oltp"], ["tables=2", "recordcount=1002", f"parallel_tables={parallel_tables}"])
+    rehearsal = Rehearsal(config.scenario, config, seed=1)
+    for number, (suffix, row) in zip([0, 999, 1000, *range(1999, 2004)], rows, strict=True):
+        [done] = rehearsal.perform(config.scenario.load_step, Phase.LOAD, [number])
+        statement, values = done.calls[0].arguments
+        assert (statement.split()[2], values[0]) == (f"oltp_rows{suffix}", row)
+
+
+@pytest.mark.parametrize(
+    ("words", "named"),
+    [
+        ("run -P oltp -p table_prefix=a;b", "table_prefix"),
+        ("run -P oltp -p rand_type=zipf", "zipfian"),
+        ("run -P oltp -p rand_pareto_h=1", "rand_pareto_h"),
+        ("run -P oltp_update_index -p index_updates=0", "index_updates"),
+        ("run -P oltp_read_only -p point_selects=0 -p range_selects=off", "point_selects"),
+        ("run -P oltp_point_selec", "oltp_point_select"),
+        ("load -P oltp -p recordcount=3000000000", "recordcount"),
+        ("load -P oltp -p tables=200 --pre-split 51", "presplit"),
+        ("load -P oltp -p index_first=false --shard 0/2 --seed 1", "--workers"),
+    ],
+)
+def test_a_bad_parameter_gets_one_line(words, named):
+    pytest.importorskip("asyncmy")
+    result = CliRunner().invoke(app, [*words.split(), "mysql", "--dry-run"])
+    [line] = result.output.splitlines()
+    assert result.exit_code == 2
+    assert named in line
+
+
+@pytest.mark.parametrize(("command", "name", "value"), [("run", "skip_trx", "on"), ("load", "rand_type", "pareto")])
+def test_a_parameter_without_effect_is_named(command, name, value):
+    [warning] = configured(["oltp_point_select"], [f"{name}={value}"]).for_command(command).warnings
+    assert warning.startswith(name)
+
+
+def test_an_option_of_sysbench_gets_its_parameter():
+    assert "-p rand_type=" in CliRunner().invoke(app, ["run", "--dry-run", "--rand-type=pareto"]).output
