@@ -22,7 +22,7 @@ class _Loop(asyncio.SelectorEventLoop):
 
     _has_new_callbacks = False
 
-    def call_soon(self, *arguments: Any, **options: Any) -> asyncio.Handle:
+    def call_soon(self, *arguments: Any, **options: Any) -> asyncio.Handle:  # type: ignore[override]
         self._has_new_callbacks = True
         return super().call_soon(*arguments, **options)
 

@@ -258,6 +258,14 @@ def test_the_objects_that_0_6_has_listed_are_dropped(restored, files_0_6):
 
 
 @on_sql
+def test_a_table_of_the_user_that_0_6_has_listed_stays(restored, files_0_6, monkeypatch):
+    monkeypatch.setenv("DEPOT_RENAMES", "1")
+    database = restored("depot-renamed", files_0_6, "released_depot")
+    assert "orders_saved" in command(database.address, f"drop -P {files_0_6 / 'depot.py'} --yes")
+    assert database.sql("SELECT COUNT(*) FROM orders_saved") == "2"
+
+
+@on_sql
 def test_the_keys_of_a_scenario_in_sql(restored):
     database = restored("economy")
     run_verify_and_drop(database.address, "economy", "1,400")
