@@ -181,8 +181,9 @@ class Summary:
 
     ``elapsed_ns`` is the time from the start of the phase to the end of its last operation, and ``cpu_ns`` the CPU time
     that this process used in it. ``stopped_by`` is empty if the phase completed; otherwise it is ``time limit``,
-    ``interrupt``, ``no progress`` or ``a missed objective``. ``problems`` has the worst one first; read them before the
-    figures. The native engine provides ``attempts`` and ``client_load``; retries of inserts provide ``attempts`` too.
+    ``interrupt``, ``no progress``, ``missing records``, ``a mistake in the scenario`` or ``a missed objective``.
+    ``problems`` has the worst one first; read them before the figures.
+    The native engine provides ``attempts`` and ``client_load``; retries of inserts provide ``attempts`` too.
     With ``batch`` above 1, each operation is one call for this number of records, and the last one has ``short_batch``
     fewer. ``inner`` has the reads and updates inside of read-modify-writes, which are not in ``series`` (see
     ``with_inner``). ``objectives`` says whether the phase met each of its objectives. ``load_generators`` has one entry
