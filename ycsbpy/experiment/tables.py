@@ -13,6 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.jobs.bench import verdict
+from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.described_job import LoadComplete, resumed_job
 from ycsbpy.jobs.existing_table import ask, is_empty, stored_description
 from ycsbpy.jobs.job import Job
@@ -97,6 +98,11 @@ class Tables:
                 if self._options.reload == "always":
                     self._say("warning: --reload always has no effect on tables that you have loaded; drop them first")
             return config
+        if key not in self._state.tables and await asyncio.to_thread(_has_loaded_unnamed, database, config):
+            if spoils or not fits:
+                self._say("the scenario's tables can exist only once, so the sweep repeats your load, and keeps them")
+                await self._perform_load(Job.of("load", database, _for_load(config)))
+            return config
         if self._keeps_its_table(config):
             await self._load_class_table(case, config)
             return config
@@ -105,11 +111,7 @@ class Tables:
             await self.drop(case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
             for other in self.users.values():
-                if (
-                    self.key[other] != key
-                    and other.server == case.server
-                    and _own_tables(other.config) & _own_tables(config)
-                ):
+                if self.key[other] != key and other.server == case.server and _may_share_names(other, case):
                     await self.drop(other, other.config)
             if key not in self._state.tables and _own_tables(config):
                 await asyncio.to_thread(_check_names_are_free, database, config)
@@ -225,6 +227,25 @@ def _may_change_size(case: Case) -> bool:
 def _own_tables(config: Config) -> set[str]:
     """The tables that the statements of a scenario name, whatever ``table`` is."""
     return set(life_of(config).tables)
+
+
+def _has_unnamed_tables(database: str, config: Config) -> bool:
+    """Whether a scenario's schema may create tables, although it has no ``tables=``."""
+    life = life_of(config)
+    return life.has_schema and not life.tables and database_of(database, config).capabilities.own_tables is not None
+
+
+def _has_loaded_unnamed(database: str, config: Config) -> bool:
+    if not _has_unnamed_tables(database, config):
+        return False
+    return ask(database, config, None, lambda _, table: life_of(config).has_loaded_unnamed(table), False)
+
+
+def _may_share_names(first: Case, second: Case) -> bool:
+    """Whether the loads of two variants cannot exist at the same time."""
+    if _own_tables(first.config) & _own_tables(second.config):
+        return True
+    return all(_has_unnamed_tables(case.database, case.config) for case in (first, second))
 
 
 def _check_names_are_free(database: str, config: Config) -> None:
