@@ -30,8 +30,8 @@ __all__ = ["checksum_of", "texts_of"]
 _FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MOST_BYTES = 16 << 20
 _DEFINITION = re.compile(r"\b(create|alter|rename)|\.sql\b", re.IGNORECASE)
-_WORD_OR_COMMENT = re.compile(r"--[^\n]*|#\s[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
-"""The group is empty for a comment. MySQL runs the comments with an exclamation mark."""
+_WORD_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
+"""The group is empty for a comment, and for the random key of pg_dump. MySQL runs ``/*! … */``."""
 
 
 def texts_of(steps: Iterable[Step]) -> list[str]:

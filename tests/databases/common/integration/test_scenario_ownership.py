@@ -5,6 +5,7 @@ import shlex
 
 import pytest
 from mysql_family import MySQL
+from ownershipkit import scenario_of
 from scenariokit import answer_of, load, run
 from serverkit import ask, invoke, notes, said
 from servers import MariaDB, MongoDB, PostgreSQL, Redis
@@ -191,3 +192,20 @@ def test_the_keys_of_a_schema_are_the_scenarios_own(server, table):
     load(server, scenario)
     assert not json.loads(notes(server, table)[""])["shared"]
     assert run(server, scenario).accounting.ok == 1
+
+
+@pytest.mark.parametrize("has_load", [True, False])
+@on(MongoDB)
+def test_a_renamed_collection_stays_the_users(server, table, has_load):
+    ping = {"ping": 1}
+    answer_of(server, lambda db: db.command({"insert": f"{table}_app", "documents": [{}]}))
+    database = answer_of(server, lambda db: db.command({"dbStats": 1}))["db"]
+    source = f"{database}.{table}_app"
+    rename = {"renameCollection": source, "to": source.removesuffix("_app"), "dropTarget": True, "$db": "admin"}
+    scenario = scenario_of(*[ping] * has_load, tables=[table], operation=ping, record=ping, before_run=[rename])
+    if has_load:
+        load(server, scenario, table=table)
+    run(server, scenario, table=table)
+    with pytest.raises(UsageError):
+        ycsbpy.drop(scenario, database=server.database, properties={**server.properties, "table": table})
+    assert answer_of(server, lambda db: db.command({"count": table}))["n"] == 1

@@ -1,8 +1,10 @@
 """All commands agree on whether a scenario's tables are somebody else's, lost, incomplete or complete."""
 
 import asyncio
+from functools import partial
 
 import pytest
+from ownershipkit import scenario_of
 from scenariokit import answer_of, load, run
 from serverkit import ask, notes
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
@@ -155,3 +157,48 @@ def test_a_refusal_names_the_table_under_which_the_scenario_was_loaded(server, t
     ycsbpy.drop(scenario, database=server.database, properties={**server.properties, **other})
     load(server, scenario)
     assert notes(server, f"{table}_sweep") == {}
+
+
+def kinds_of(summary):
+    return {problem.kind for problem in summary.problems}
+
+
+@with_tables
+def test_a_queue_that_a_run_has_consumed_runs_with_a_warning(server, table):
+    def queue():
+        scenario = shop(server, table)
+
+        @scenario.operation(weight=1e9)
+        async def take_all(db, draw):
+            await delete_rows(db)
+
+        return scenario
+
+    def delete_rows(db):
+        if server.database == "redis":
+            return db.command("DEL", *(f"{table}_a:{number}" for number in range(3)))
+        if server.database == "mongodb":
+            return db.command({"delete": f"{table}_a", "deletes": [{"q": {}, "limit": 0}]})
+        return db.sql(f"DELETE FROM {table}_a")
+
+    load(server, queue())
+    assert ["not_loaded" in kinds_of(run(server, queue(), seed=1)) for _ in range(3)] == [False, True, True]
+    load(server, queue())
+    run(server, shop(server, table))
+    answer_of(server, delete_rows)
+    with pytest.raises(RunError, match="emptied"):
+        run(server, queue())
+
+
+@on(PostgreSQL, MongoDB)
+def test_a_run_warns_if_the_schema_has_changed_since_the_load(server, table):
+    create, index, ping = f"CREATE TABLE {table} (id int)", f"CREATE INDEX ON {table} (id)", "SELECT 1"
+    if server.database == "mongodb":
+        create, ping = {"create": table}, {"ping": 1}
+        index = {"createIndexes": table, "indexes": [{"key": {"n": 1}, "name": "by_n"}]}
+    edited = partial(scenario_of, tables=[table], operation=ping, record=ping, after_load=[])
+    load(server, edited(create), table=table)
+    scenarios = [edited(create, operation=lambda: None), edited(create, index), edited(create, after_load=[index])]
+    assert ["schema_changed" in kinds_of(run(server, each, table=table)) for each in scenarios] == [False, True, True]
+    load(server, scenarios[-1], table=table, dropdata=True)
+    assert "schema_changed" not in kinds_of(run(server, scenarios[-1], table=table))

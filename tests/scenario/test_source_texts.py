@@ -1,0 +1,60 @@
+"""Which edits of a scenario's files change the checksum of its schema."""
+
+import pytest
+
+from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.source_texts import checksum_of
+
+FILES = {
+    "shop.py": '''
+from pathlib import Path
+import ycsbpy
+
+shop = ycsbpy.Scenario("shop")
+INDEXED = ["price"]
+
+async def add_view(db):
+    await db.sql("CREATE VIEW cheap AS SELECT 1")
+
+@shop.schema
+async def create(db):
+    """A docstring."""
+    await db.sql(Path(__file__).with_name("schema.sql").read_text())  # a remark
+    for column in INDEXED:
+        await db.sql(f"CREATE INDEX ON item ({column})")
+    await add_view(db)
+
+@shop.operation
+async def look(db, draw):
+    await db.sql("SELECT 2")
+''',
+    "schema.sql": "-- Dumped on Monday\n\\restrict abc\nCREATE TABLE item (price int DEFAULT '--0');",
+}
+
+
+def checksum(folder, old="", new=""):
+    folder.mkdir()
+    for name, text in FILES.items():
+        (folder / name).write_text(text.replace(old, new))
+    return checksum_of(Script.read(str(folder / "shop.py")).run().schema_steps.values())
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_change"),
+    [
+        ("a remark", "another remark", False),
+        ("A docstring", "More", False),
+        ("Monday", "Tuesday's noon", False),
+        ("restrict abc", "restrict xyz", False),
+        ("CREATE VIEW", "CREATE  /* new */ VIEW", False),
+        ("column", "name", False),
+        ("SELECT 2", "SELECT 3", False),
+        ("CREATE INDEX", "CREATE UNIQUE INDEX", True),
+        ('["price"]', '["price", "id"]', True),
+        ("cheap", "dear", True),
+        ("--0", "--1", True),
+    ],
+)
+def test_only_other_statements_are_a_change(tmp_path, old, new, is_change):
+    assert old in "".join(FILES.values())
+    assert (checksum(tmp_path / "before") != checksum(tmp_path / "after", old, new)) == is_change
