@@ -33,10 +33,10 @@ from urllib.request import urlopen
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
 from database_tools import sysbench_login
-from scenariokit import run
 from servers import MariaDB, PostgreSQL, output_of
 from tidb_cluster import SingleTiDB
 
+from ycsbpy import run
 from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
 
 if TYPE_CHECKING:
@@ -173,7 +173,7 @@ class TidbWitness(Witness):
         return round(sum(map(float, counts)))
 
 
-WITNESSES = {"tidb": TidbWitness, "mariadb": MariadbWitness, "postgresql": PostgresWitness}
+WITNESSES: dict[str, type[Witness]] = {"tidb": TidbWitness, "mariadb": MariadbWitness, "postgresql": PostgresWitness}
 
 
 def sysbench(server: Server, test: str, command: str, options: Mapping[str, object]) -> None:
@@ -184,8 +184,10 @@ def sysbench(server: Server, test: str, command: str, options: Mapping[str, obje
 def ycsbpy(witness: Witness, test: str, events: int, options: Mapping[str, object]) -> tuple[int, int]:
     """Run a test, and return its number of queries by ycsbpy's QPS and by the server's counter."""
     tables = {"table_prefix": "sbtest", "tables": TABLES, "recordcount": ROWS}
+    properties = {**witness.server.properties, **tables, **options, "operationcount": events, "diagnosis": False}
     before = witness.queries()
-    summary = run(witness.server, test, operationcount=events, **tables, **options)
+    summary = run(test, database=witness.server.database, properties=properties)
+    assert summary.qps is not None
     return round(summary.qps * summary.seconds), witness.queries() - before
 
 

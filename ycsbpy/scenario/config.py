@@ -161,8 +161,8 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
 
 
 def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
-    """The properties of a stored result. If a shipped model sends the same work today, they get its checksum, and the
-    values that they had in effect for the parameters and weights that it has gained since."""
+    """The properties of a stored result. If a shipped model sends the same work today, they get its checksum. Each
+    parameter and weight that the model has gained since gets the value that describes the earlier run."""
     if (model := model_with_checksum(settings.get(CHECKSUM, ""))) is None:
         return dict(settings)
     checksum = IDENTITIES[model].checksum
