@@ -100,7 +100,7 @@ class Tables:
             return config
         if key not in self._state.tables and await asyncio.to_thread(_has_loaded_unnamed, database, config):
             if spoils or not fits:
-                self._say("the scenario's tables can exist only once, so the sweep repeats your load, and keeps them")
+                self._say("the scenario's tables can exist only once, so your load is repeated")
                 await self._perform_load(Job.of("load", database, _for_load(config)))
             return config
         if self._keeps_its_table(config):

@@ -30,7 +30,7 @@ class Reason(Enum):
 
     BEFORE_RUN = "which before_run has created"
     UNLISTED = "which a load before version 0.6.0 may have created"
-    DOUBTFUL = "which may be yours: an earlier note does not prove that a load is the origin"
+    DOUBTFUL = "which may be yours, because an earlier version has not recorded the origin"
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 

@@ -82,7 +82,9 @@ class ScenarioDrop:
     async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
         """Drop what an earlier load has left, before a schema. Returns the rest of the note, and the kept objects."""
         state, kept = await self._plan(state)
-        await self._inventory.write(replace(state.stored or state.note, stage=Stage.NONE))  # so notes can be written
+        if state.note.lacks_objects:  # only a drop that the user has asked for lets the schema replace such a table
+            kept |= {each: Reason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is Reason.UNLISTED}
+        await self._inventory.write(replace(state.stored or state.note, stage=Stage.NONE))
         return await self._delete(state, kept, say)
 
     async def _droppable(self) -> Ownership:

@@ -233,7 +233,7 @@ class ScenarioLife(Life):
         if note is None or not (changed := changed_functions(note, self._config)):
             return ""
         return (
-            f"the code of the scenario's {' and '.join(changed)} has changed since the load, so the database may lack "
+            f"the scenario's {' and '.join(changed)} changed after the load, so the database may lack "
             "that change; load -p dropdata=true applies it"
         )
 

@@ -49,6 +49,7 @@ def function(app, result):
     return f"CREATE OR REPLACE FUNCTION price() RETURNS int {body}"
 
 
+@pytest.mark.in_ci_with(server=[MariaDB])
 @on_both
 def test_a_sweep_keeps_the_snapshot_that_before_run_has_made(app, tmp_path):
     seen = []
@@ -85,6 +86,7 @@ def test_before_drop_may_remove_what_before_run_has_created(app):
     assert app.sql("SELECT * FROM ycsbpy_notes") == ""
 
 
+@pytest.mark.in_ci_with(server=[MariaDB])
 @on_both
 def test_a_load_neither_replaces_nor_overwrites_a_table_of_the_user(app):
     dump = scenario_of("DROP TABLE IF EXISTS orders; CREATE TABLE orders (id int)")
@@ -109,6 +111,7 @@ def test_a_dump_does_not_change_replication(app):
     assert app.sql("SELECT id FROM item") == "1"
 
 
+@pytest.mark.in_ci_with(server=[MariaDB])
 @on_both
 def test_the_question_lists_the_database_and_the_objects(app):
     scenario = scenario_of(ITEM, "CREATE VIEW recent AS SELECT 1 AS id", tables=["item"], before_run=[EXTRA])
@@ -134,6 +137,7 @@ def test_a_drop_names_the_tables_that_have_lost_their_proof(app):
     assert app.tables() == {"orders", "item", "oltp_rows2"}
 
 
+@pytest.mark.in_ci_with(server=[MariaDB])
 @on_both
 def test_a_drop_names_what_a_killed_schema_has_left(app):
     scenario = scenario_of(EXTRA, "CREATE TABLE IF NOT EXISTS orders (id int)", app.kill, ITEM, tables=["item"])
@@ -153,6 +157,25 @@ def test_a_schema_may_replace_what_a_load_of_0_5_0_has_left(app):
     assert "price" in kept(app.drop(scenario))
     load(app, scenario_of(*schema, function(app, 2), tables=["item"]), table="of_a_sweep")
     assert app.sql("SELECT price()") == "2"
+
+
+@on(MariaDB)
+def test_a_plain_load_replaces_no_table_after_a_load_of_0_5_0(app):
+    load(app, scenario_of(ITEM, tables=["item"]))
+    as_released(app)
+    with pytest.raises(UsageError, match="orders"):
+        load(app, scenario_of(ITEM, "CREATE OR REPLACE TABLE orders (id int)", tables=["item"]))
+
+
+@on(MariaDB)
+def test_a_table_that_0_6_0_has_swapped_into_a_named_one_stays(app):
+    load(app, scenario_of(ITEM, tables=["item"]))
+    as_released(app, "objects", "whole", "empty", "sent")
+    with pytest.raises(UsageError, match="renamed"):
+        app.drop(scenario_of(ITEM, tables=["item"], before_run=["RENAME TABLE item TO old, jobs TO item"]))
+    own_swap = ["CREATE TABLE new LIKE item", "RENAME TABLE item TO old, new TO item"]
+    app.drop(scenario_of(ITEM, tables=["item"], before_run=own_swap))
+    assert app.tables() == {"orders"}
 
 
 @on_both
