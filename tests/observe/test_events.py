@@ -146,7 +146,7 @@ def test_an_address_that_does_not_speak_http_is_reported_as_pd_without_an_answer
         pd.get("/stores")
 
 
-@pytest.mark.parametrize("never", ["1970-01-01T00:00:00Z", "1969-12-31T19:00:00-05:00"])
+@pytest.mark.parametrize("never", [None, "1970-01-01T00:00:00Z", "1969-12-31T19:00:00-05:00"])
 def test_a_new_store_is_down_until_its_first_heartbeat_and_has_only_joined(never):
     changes, texts, lately = Changes(), [], "2026-01-01T00:00:00Z"
     changes.of_stores([], 0)

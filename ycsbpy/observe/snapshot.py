@@ -49,7 +49,7 @@ class StoreFacts:
     """Whether this is a TiFlash store. It holds only learners, which do not count as replicas."""
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     """With keys in lower case."""
-    has_sent_heartbeat: bool = True
+    has_sent_heartbeat: bool = field(default=True, compare=False)
 
     @property
     def up(self) -> bool:
@@ -58,7 +58,8 @@ class StoreFacts:
 
     def has_changed_state(self, before: StoreFacts) -> bool:
         """PD reports a new store as Down until its first heartbeat. Coming up is then only a part of joining."""
-        return self.state != before.state and (before.has_sent_heartbeat or not self.up)
+        is_first_start = before.state == "Down" and not before.has_sent_heartbeat and self.up
+        return self.state != before.state and not is_first_start
 
     def to_json(self) -> dict[str, Any]:
         """The fields that appear in reports and on the dashboard."""
@@ -201,7 +202,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
         heartbeat_age_s=age,
         tiflash=labels.get("engine", "").startswith("tiflash"),
         labels=labels,
-        has_sent_heartbeat=not str(heartbeat).startswith(("1969", "1970")),  # the time 0, in PD's time zone
+        has_sent_heartbeat=(heartbeat or "") > "1971",  # before that, PD has no time or the time 0
     )
 
 
