@@ -218,10 +218,10 @@ class _Mysql(Dialect):
 
     async def apply_variables(self, connection: SqlConnection) -> str:
         """Set the user's variables in this session and all later ones. Returns their values for reports."""
-        shown = [await try_variable(connection, variable) for variable in self._variables]
+        shown = [await try_variable(connection, variable, is_tidb=self.is_tidb) for variable in self._variables]
         if self._variables:
             self.set_variables = "SET " + ", ".join(variable.assignment for variable in self._variables)
-        return ", ".join(shown)
+        return "; ".join(shown)
 
     def message(self, error: Exception) -> str:
         cause = error.__cause__

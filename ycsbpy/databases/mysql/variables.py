@@ -7,6 +7,7 @@ pastes ``mysql.db`` into the address for go-sql-driver, which sets each name tha
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import parse_qsl
 
@@ -31,6 +32,7 @@ _UNQUOTED = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORE
 _TEXT = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
 _GO_OPTION = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|compress|loc|strict|timeout|tls")
 """The other options of go-sql-driver are in camel case, such as ``parseTime``."""
+_IN_TIDB = "SELECT variable_scope, is_noop FROM information_schema.variables_info WHERE variable_name = '{}'"
 _RESTRICTED = (
     ("autocommit", "1|on|true", "writes would count without being committed"),
     ("completion_type", "0|no_chain", "COMMIT would begin a transaction or close the connection"),
@@ -91,9 +93,10 @@ def _checked(written: Variable) -> Variable:
     return written._replace(literal=f"'{value['text']}'")
 
 
-async def try_variable(connection: SqlConnection, variable: Variable) -> str:
+async def try_variable(connection: SqlConnection, variable: Variable, *, is_tidb: bool) -> str:
     """Set a variable, and return ``name=value`` for reports, with the server's own value and its warnings. Raises
     ``PropertyError`` if the server refuses the variable, or takes another value instead."""
+    remarks = await _check_on_tidb(connection, variable) if is_tidb else []
     try:
         await connection.command(f"SET {variable.assignment}")
         warnings = {code: message for _, code, message in await query_texts(connection, "SHOW WARNINGS")}
@@ -104,7 +107,19 @@ async def try_variable(connection: SqlConnection, variable: Variable) -> str:
         raise variable.error(f"the server refuses it: {printable(str(error.args[-1]), 200)}") from error
     if variable.name == "optimizer_switch":  # the server lists dozens of switches that the user has not set
         value = variable.literal
-    shown = printable(masked(variable.name, str(value)), 200)
+    shown = printable(masked(variable.name, str(value)), 200).replace(",", ", ")  # so that lines can wrap
     if ER.TRUNCATED_WRONG_VALUE in warnings:
         raise variable.error(f"the server would use {shown} instead of {variable.literal}")
-    return f"{variable.name}={shown}" + "".join(f" ({printable(text, 200)})" for text in warnings.values())
+    return f"{variable.name}={shown}" + "".join(f" ({printable(text, 200)})" for text in (*remarks, *warnings.values()))
+
+
+async def _check_on_tidb(connection: SqlConnection, variable: Variable) -> list[str]:
+    """TiDB accepts two kinds of variables that do not act on the session. Refuse the harmful kind, and return a remark
+    on the other."""
+    with suppress(MySQLError):  # old versions lack the table
+        for scope, is_noop in await query_texts(connection, _IN_TIDB.format(variable.name)):
+            if "INSTANCE" in scope:
+                raise variable.error("is not a session variable: TiDB would change it for all clients of the node")
+            if is_noop == "YES":
+                return ["no effect in TiDB"]
+    return []

@@ -21,7 +21,7 @@ def test_all_clients_have_the_variables(server, table, flags):
     server.sql(f"CREATE TABLE {table} ({columns})")
     result = invoke(server, f"load {flags} -p mysql.db=test?lock_wait_timeout=77&sql_mode=", table=table, **SMALL)
     assert server.sql(f"SELECT DISTINCT seen FROM {table}") == "77"
-    assert "lock_wait_timeout=77, sql_mode=STRICT_ALL_TABLES" in result.output
+    assert "lock_wait_timeout=77; sql_mode=STRICT_ALL_TABLES" in result.output
 
 
 @on(MariaDB)
