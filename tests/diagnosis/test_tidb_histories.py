@@ -89,8 +89,9 @@ def test_ddl_jobs_of_the_phase_are_findings_and_events(monkeypatch):
     phase = recorded("full_scan").phases[0]
     end_ns = phase.started_wall_ns + phase.elapsed_ns
     monkeypatch.setattr(ddl_jobs, "time", SimpleNamespace(time_ns=lambda: end_ns))
-    earlier = (1, "create table", "synced", "item", 1, 900_000, 800_000)
+    earlier = (1, "add index", "synced", "item", 1, 900_000, 800_000)
     jobs = [
+        (6, "create table", "synced", "item", 1, 2000, 1000),
         (5, "add index", "running", "item", 1, 10**9, None),
         (4, "add index", "paused", "item", 1, 10**9, None),
         (3, "add index", "synced", "private", 1, 10**9, 1000),

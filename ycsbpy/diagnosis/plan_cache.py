@@ -39,6 +39,8 @@ def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...
             for counter in ("executions", "plan_misses", "uncacheable", "plans")
         )
         needless = max(uncacheable, misses - _PLANNED_AGAIN * plans * summary.clients)
+        if counters.ddl_jobs:  # each step of a schema change invalidates the plans
+            needless = uncacheable
         if needless >= max(_FEWEST_MISSES, _LEAST_SHARE * executions):
             reasons = [counters.why_uncacheable.get(words, "") for words in subjects if uncacheable >= needless / 2]
             found.append(LowHitRate(name, round(executions), round(1 - misses / executions, 4), max(["", *reasons])))

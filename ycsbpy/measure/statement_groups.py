@@ -41,7 +41,7 @@ def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = Tr
     by_key: dict[str, list[str]] = {}
     for text in statements:
         by_key.setdefault(group_key(text), []).append(text)
-    groups = {}
+    groups: dict[str, list[str]] = {}
     for texts in by_key.values():
         slow = _much_slower({text: statements[text] for text in texts}) if keep_slow else []
         alike = [text for text in texts if text not in slow]

@@ -12,13 +12,13 @@ CUT = "…"
 
 _LONGEST_NAME = 4000
 _TOKEN = re.compile(
-    r"""`(?P<name>[^`]*)`?
+    r"""`\d[^`]*` | `(?P<name>[^`]*)`?
     | /\*T?!(?:\[[^]]*\]|\d+)?                                         # what follows is code, not a comment
     | /\*.*?(?:\*/|$) | (?:--\s|\#)[^↵]*
     | (?:\b[xbn])?'(?:[^'\\]|\\.)*'? | "(?:[^"\\]|\\.)*"? | \$\d+ | \b\d[\w.]* | \b(?:null|true|false)\b
     | \b_(?:charset|binary|ascii|latin1|gbk|utf8\w*)\b | @[@\w.]* | ->>?
     | \b(?:force|use|ignore)\s+(?:index|key)\b[^)]*\)? | \bstraight_(?=join\b)
-    | (?P<word>[^\W\d]\w*|[<>])""",
+    | (?P<word>[^\W\d][\w$]*|[<>])""",
     re.VERBOSE | re.IGNORECASE,
 )
 _AROUND_TIMES = ("convert_tz", "interval", "microsecond")

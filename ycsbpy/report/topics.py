@@ -14,6 +14,7 @@ class Topic(StrEnum):
     DATA = "Data"
     ERRORS = "Errors"
     OBJECTIVES = "Objectives"
+    PLAN_CACHE = "Plan cache"
     SERVER = "Server"
     CLUSTER = "Cluster"
     DRIVER = "Driver"

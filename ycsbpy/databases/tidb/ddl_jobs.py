@@ -34,7 +34,7 @@ class DdlJobs:
         self._ended_before: set[int] = set()
 
     async def begin(self) -> None:
-        """The times of jobs come from PD's clock, so they alone could put our own CREATE TABLE into the phase."""
+        """The times of jobs come from PD's clock, so they alone could put the index of our own load into the phase."""
         self._ended_before = {number for number, *_, ended_us in await self._query(_JOBS) if ended_us is not None}
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
@@ -44,7 +44,9 @@ class DdlJobs:
         now_ns, end_ns = time.time_ns(), phase.started_wall_ns + phase.elapsed_ns
         jobs: dict[int, DdlJob] = {}  # the parts of a job have further rows
         for number, kind, state, table, is_our_database, began_us, ended_us in await self._query(_JOBS):
-            if number in self._ended_before or table in changed_by_us or state == "paused":
+            if number in self._ended_before or table in changed_by_us:
+                continue
+            if state == "paused" or kind == "create table":  # the first call on keys creates their table
                 continue
             began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
             ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))

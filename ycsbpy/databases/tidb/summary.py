@@ -58,8 +58,8 @@ _RECENT = (
 )
 """Without the upper bound, a persistent summary returns only one hour."""
 _CUT_BY_TIDB = re.compile(r"\(len:\d+\)$")
-_LENGTHS_OF_LISTS = 16
-"""``IN`` lists of all lengths share a digest, but each length has a plan of its own."""
+_PLANS_OF_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
+"""Each length of an ``IN`` list and each value of a ``LIMIT`` has a plan of its own. These numbers are estimates."""
 
 _MANY_ROWS = 200
 _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
@@ -154,7 +154,7 @@ def counters_of(
     for subject, row in ours:
         _add_counts(counters, subject, row, scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables))
     for subject, text in {(subject, row.text) for subject, row in ours if row.is_on_records}:
-        counters[f"plans:{subject}"] += _LENGTHS_OF_LISTS if re.search(r" in [( ]+\.\.\.", text) else 1
+        counters[f"plans:{subject}"] += max(count for form, count in _PLANS_OF_DIGEST.items() if re.search(form, text))
     commit_ns = sum(row.sums["writing_ns"] + row.sums["timestamp_ns"] for _, row in ours) / (counters["commits"] or 1)
     for subject, row in ours:
         for activity, ns in _times_of(row, commit_ns if counters["commits"] >= _FEWEST_COMMITS else None).items():

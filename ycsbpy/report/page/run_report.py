@@ -43,7 +43,7 @@ _MOST_EVENTS = 1000
 """If there are more, the page shows only the important ones."""
 _MOST_OPEN_EVENTS = 12
 """A longer list of events is closed at first."""
-_SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.OBJECTIVES)
+_SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.OBJECTIVES, Topic.PLAN_CACHE)
 _SLOW = 2.0
 """A store is marked if its p99 is this many times that of the median store."""
 
