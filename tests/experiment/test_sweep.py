@@ -7,9 +7,11 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.cmd_sweep import sweep as command
+from ycsbpy.config.config import load_config
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.folder import locked
 from ycsbpy.experiment.library import sweep
+from ycsbpy.experiment.plan import Options, Plan
 
 SMALL = {"database": "memory", "recordcount": 20, "operationcount": 50, "quiet": True}
 
@@ -113,3 +115,11 @@ def test_the_page_has_the_command_without_secrets(tmp_path, monkeypatch, joined)
     assert CliRunner().invoke(command, arguments).exit_code == 0
     assert "<code>ycsbpy sweep memory -P workloadc " in (tmp_path / "sweep.html").read_text()
     assert [path.name for path in tmp_path.iterdir() if "hunter" in path.read_text()] == []
+
+
+def test_the_databases_take_turns_before_other_values_change() -> None:
+    def configure(_database, files, flags):
+        return load_config(files, flags=flags)
+
+    plan = Plan.of(["workloadc"], [("database", ["memory", "tikv"]), ("threads", [1, 2])], configure, Options("memory"))
+    assert [" ".join(run.case.values.values()) for run in plan.runs] == ["memory 1", "tikv 1", "memory 2", "tikv 2"]

@@ -197,8 +197,13 @@ class Plan:
 
     @property
     def runs(self) -> list[Run]:
-        """The variants take turns, so that a drift of the cluster hits all of them."""
-        return [Run(case, number) for number in range(1, self.options.repeat + 1) for case in self.cases]
+        """The variants take turns, so that a drift of the cluster hits all of them. Variants that differ only in
+        the database are compared with each other, so they run one after the other."""
+        rivals: dict[str, list[Case]] = {}
+        for case in self.cases:
+            rivals.setdefault(name_of({**case.shown, _DATABASE: ""}), []).append(case)
+        cases = [case for group in rivals.values() for case in group]
+        return [Run(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
 
     @property
     def folder_name(self) -> str:

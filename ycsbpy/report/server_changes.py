@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
 __all__ = ["ServerChange", "change_tables", "change_verdicts", "server_changes"]
 
+_FIGURES = (RATE, "p95")
+
 
 class ServerChange(NamedTuple):
     """One figure of two variants that differ only in ``variable``. Without a ``change``, ``verdict`` says why."""
@@ -39,9 +41,10 @@ def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
     pairs = [(by_name.get(name_of({**new.values, **baseline}), new), new) for new in variants]
     pairs = [(old, new) for old, new in pairs if old is not new]
+    level = level_of(len(pairs) * len(_FIGURES))  # any of the comparisons could show a change by chance
     return [
-        ServerChange(variable, old, new, figure, *_compare(old, new, figure, level_of(len(pairs))))
-        for figure in (RATE, "p95")
+        ServerChange(variable, old, new, figure, *_compare(old, new, figure, level))
+        for figure in _FIGURES
         for old, new in pairs
     ]
 
