@@ -49,7 +49,7 @@ RELOADS = ("changed", "always", "never")
 _SUITE = ("a", "b", "c", "f", "d", "e")
 """The workloads that insert come last, so that the others share a table."""
 _DATABASE, _FILE, _ENV = "database", "file", "env."
-_SESSION = "mysql.session."
+_SESSION, _VARIABLES_IN_DB = "mysql.session.", re.compile(r"\?.*=.*")
 _ALIASES = {
     "db": _DATABASE,
     "threads": "threadcount",
@@ -127,13 +127,15 @@ class Case:
         if database.capabilities.needs_tikv:
             return ()
         values = self.config.everything()
+        values["mysql.db"] = _VARIABLES_IN_DB.sub("", values.get("mysql.db", ""))
         names = (entry.name for entry in database.choice.driver_class.properties if entry.name != f"{_SESSION}*")
         return (self.database, *(values.get(name, "") for name in names))
 
     @property
     def session_variables(self) -> list[str]:
         """These name no other server, but the server may refuse them, and they may change what a load creates."""
-        return [f"{name}={value}" for name, value in self.settings.items() if name.startswith(_SESSION)]
+        in_db = _VARIABLES_IN_DB.findall(self.settings.get("mysql.db", ""))
+        return in_db + [f"{name}={value}" for name, value in self.settings.items() if name.startswith(_SESSION)]
 
     @property
     def has_tables(self) -> bool:

@@ -57,3 +57,21 @@ def test_a_sweep_checks_all_values_first_and_reports_them(server, table, tmp_pat
         sweep(5, "x")
     assert not list(tmp_path.glob("*.1.json"))
     assert [point.settings[VARIABLE] for point in sweep(5, 6).points] == ["5", "6"]
+
+
+@on(MariaDB)
+@pytest.mark.long
+def test_variants_with_variables_in_the_database_name_take_turns_with_their_tables(server, table, tmp_path):
+    scenario, seen = ycsbpy.Scenario(table, tables=[table]), []
+
+    @scenario.schema
+    async def create(db):
+        await db.sql(f"CREATE TABLE {table} AS SELECT @@lock_wait_timeout AS loaded")
+
+    @scenario.operation
+    async def read(db, draw):
+        seen.extend(map(tuple, await db.sql(f"SELECT loaded, @@lock_wait_timeout FROM {table}")))
+
+    vary = {"mysql.db": ["test?lock_wait_timeout=5", "test?lock_wait_timeout=6"]}
+    ycsbpy.sweep(scenario, vary=vary, repeat=2, database="mysql", out=tmp_path, operationcount=1, **server.properties)
+    assert seen == [(5, 5), (6, 6)] * 2
