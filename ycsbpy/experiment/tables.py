@@ -110,13 +110,17 @@ class Tables:
         if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
             await self.drop(case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
-            for other in self.users.values():
-                if self.key[other] != key and other.server == case.server and _may_share_names(other, case):
-                    await self.drop(other, other.config)
+            await self._free_names(case)
             if key not in self._state.tables and _own_tables(config):
                 await asyncio.to_thread(_check_names_are_free, database, config)
             await self._load(case, config)
         return self._at(config, self._mark(key, "changed" if spoils else "ready"))
+
+    async def _free_names(self, case: Case) -> None:
+        """Drop the tables of other variants whose names this variant's load needs."""
+        for other in self.users.values():
+            if self.key[other] != self.key[case] and other.server == case.server and _may_share_names(other, case):
+                await self.drop(other, other.config)
 
     async def drop(self, case: Case, config: Config) -> None:
         """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
