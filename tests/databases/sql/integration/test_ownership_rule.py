@@ -95,7 +95,8 @@ def test_a_load_neither_replaces_nor_overwrites_a_table_of_the_user(app):
             load(app, dump, dropdata=True, ignoremanifest=ignores_notes)
         assert "dropdata" not in str(refusal.value)
     create, update = "CREATE TABLE IF NOT EXISTS orders (id int)", "UPDATE orders SET id = 0"
-    for schema in ([f"{create}; {update}"], [create, "INSERT INTO orders VALUES (0)"]):
+    indirect = "UPDATE (SELECT 1) one, orders SET id = 0" if app.is_mysql else f"WITH one AS (SELECT 1) {update}"
+    for schema in ([f"{create}; {update}"], [create, indirect], [create, "INSERT INTO orders VALUES (0)"]):
         with pytest.raises(UsageError, match="orders"):
             load(app, scenario_of(*schema))
     assert 2 in {problem.exit_code for problem in load(app, scenario_of(create, after_load=[update])).problems}

@@ -11,7 +11,7 @@ import hashlib
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import Verb, unquoted
+from ycsbpy.databases.sql.schema.actions import Action, Verb, unquoted
 from ycsbpy.databases.sql.schema.ledger import Ledger, Mention, Owner, mentions_of
 from ycsbpy.databases.sql.schema.objects import key_of, name_parts
 from ycsbpy.databases.sql.schema.script_reader import CREATING, REMOVING, ScriptReader
@@ -21,7 +21,6 @@ from ycsbpy.drivers.own_tables import Guard, Holdings, Purpose, ScriptRefusedErr
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.sql.schema.actions import Action
     from ycsbpy.databases.sql.schema.objects import Objects, SessionState
     from ycsbpy.databases.sql.schema.script_reader import Statement
     from ycsbpy.databases.sql.statements.scripts import Step
@@ -79,7 +78,7 @@ class ScriptGuard(Guard):
             return statements
         self._note_mistaken_tables(mentions, found)
         for statement in statements:
-            reason = await self._harm(statement, found, is_strict=is_strict) or self._mistaken_write(statement, found)
+            reason = await self._harm(statement, found, is_strict=is_strict) or await self._mistaken_write(statement)
             if reason:
                 advice = "take that statement out, or drop the object yourself if nobody needs it" + self.rights.advice
                 raise _refusal(statement, f"{reason}; {advice}", is_script=is_script)
@@ -100,7 +99,7 @@ class ScriptGuard(Guard):
         is new, unless its name can also mean another object, or a continued ``after_load`` repeats it."""
         action = mention.action
         if action.verb is Verb.WRITES:
-            return bool(self.rights.mistaken)
+            return False
         if is_script or action.verb is not Verb.CREATES:
             return True
         if action.family == "table" and self.rights.purpose is Purpose.AFTER_LOAD:
@@ -121,18 +120,26 @@ class ScriptGuard(Guard):
         for mention in mentions:
             if mention.action.verb is Verb.MAY_CREATE and mention.action.family == "table":
                 tables = self._ledger.targets(mention._replace(path=mention.path and mention.path[:1]), found)
-                self.rights.mistaken |= {each.reference for each in tables if not self._ledger.may_change(each)}
+                for table in tables:
+                    if not self._ledger.may_change(table) and table.reference not in self.rights.mistaken:
+                        self.rights.mistaken.add(table.reference)
+                        self.rights.say(f"warning: {printable(str(table))} exists already, and is not this scenario's")
 
-    def _mistaken_write(self, statement: Statement, found: Sequence[DatabaseObject]) -> str:
+    async def _mistaken_write(self, statement: Statement) -> str:
         """How a statement writes to a user's table that the scenario takes for its own; empty if it does not."""
-        if self.rights.is_trusted:
+        if self.rights.is_trusted or not self.rights.mistaken:
             return ""
-        for mention in mentions_of(statement, (Verb.WRITES, Verb.DELETES)):
-            for target in self._ledger.targets(mention, found):
-                if target.reference in self.rights.mistaken:
-                    return (
-                        f"{mention.action.verb.value} {target}, {_NOT_OURS}, although the scenario tries to create it"
-                    )
+        mentions = mentions_of(statement, (Verb.WRITES, Verb.DELETES))
+        if statement.verb in ("with", "update"):  # the written table can be anywhere in these
+            words = {unquoted(token) for token in tokens_of(statement.step.text, self._objects.dialect.syntax)}
+            words |= {word.lower() for word in words}
+            if words & {"insert", "update", "merge"}:
+                mentions += [Mention(Action(Verb.WRITES, "table", word), None) for word in words if word]
+        references = " ".join(self.rights.mistaken).lower()
+        mentions = [each for each in mentions if each.action.name.lower() in references]  # this saves most queries
+        for table in await self._ledger.look_up(mentions):
+            if table.reference in self.rights.mistaken and any(self._ledger.may_mean(each, table) for each in mentions):
+                return f"may write to {table}, {_NOT_OURS}, although the scenario tries to create it"
         return ""
 
     async def _note_planned(self, mentions: Sequence[Mention]) -> None:
