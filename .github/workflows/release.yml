@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y libssl-dev zlib1g-dev g++-aarch64-linux-gnu qemu-user-static nftables
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
-      - run: uv python install 3.11 3.12 3.13 3.14 && echo "$HOME/.local/bin" >> "$GITHUB_PATH"
+      - run: uv python install 3.11 3.12 3.13 3.14 3.15 && echo "$HOME/.local/bin" >> "$GITHUB_PATH"
       - name: The tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^__version__ = "\(.*\)"/\1/p' ycsbpy/version.py)"
       - run: .ci/release
