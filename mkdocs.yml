@@ -37,6 +37,7 @@ nav:
       - coming-from-go-ycsb.md
       - coming-from-ycsb.md
       - coming-from-sysbench.md
+      - coming-from-go-tpc.md
       - coming-from-pgbench.md
   - Run a benchmark:
       - databases.md

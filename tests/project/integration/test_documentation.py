@@ -89,6 +89,7 @@ ELSEWHERE = {
     "docs/databases.md": "it needs database servers; tests/databases starts them",
     "docs/scenarios.md": "test_sql_models.py runs the lesson",
     "docs/keys.md": "test_scenario_commands.py runs its commands",
+    "docs/coming-from-go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
     "docs/coming-from-sysbench.md": "it needs a TiDB and sysbench; test_oltp.py has commands like these",
     "docs/tidb.md": "it needs a TiDB; .ci/real starts one",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
