@@ -61,16 +61,14 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
     del phase["sql_scenario"]
     earlier = NamedDocument("old.json", from_json(data))
     assert earlier.run.qps is None
-    assert [row.name for row in compare_documents([earlier], [report()]).rows if not row.rank] == [
-        "rate",
-        "mean",
-        "p95",
-    ]
+    comparison = compare_documents([earlier], [report()])
+    assert [row.name for row in comparison.overall] == ["mean", "p95"]
+    assert [row.name for row in comparison.rows if row.rank is None] == ["rate"]
 
 
 def test_a_comparison_has_the_overall_figures_but_does_not_gate_them():
     comparison = compare_documents([report()], [report(0.5)], [FailOn.parse("rate -5%")])
-    figures = {each["name"]: each for each in comparison_json(comparison)["figures"]}
+    figures = {each["name"]: each for each in comparison_json(comparison)["overall"]}
     assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (pytest.approx(report(0.5).run.qps), "slower")
     assert (figures["mean"]["unit"], figures["mean"]["old"]) == ("ns", pytest.approx(1e6 * RUN.mean()))
     assert figures["p95"]["old"] == pytest.approx(1e6 * RUN.p95())

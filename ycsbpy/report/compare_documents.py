@@ -56,6 +56,8 @@ class Comparison:
     conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
     is_service: bool = False
+    overall: tuple[ComparisonRow, ...] = ()
+    """Rows for all operations together: ``tps``, ``qps``, ``tpmc``, ``mean`` and ``p95``. Conditions ignore them."""
 
     @property
     def checks(self) -> list[Check]:
@@ -87,11 +89,14 @@ def compare_documents(
     runs = [*old, *new]
     is_search = any(each.document.capacity is not None for each in runs)
     is_service = not is_search and not all(each.has_waiting for each in runs)
-    rows = _capacity_rows(old, new, conditions) if is_search else _rows(old, new, conditions, service=is_service)
+    overall: list[ComparisonRow] = []
+    if is_search:
+        rows = _capacity_rows(old, new, conditions)
+    else:
+        rows, overall = _rows(old, new, conditions, service=is_service)
     for condition in conditions:
         if rows and not _checks([condition], rows):
-            names = ", ".join(row.name for row in rows if row.name not in OVERALL)
-            raise UsageError(f"--fail-on '{condition}': the runs have only {names}")
+            raise UsageError(f"--fail-on '{condition}': the runs have only {', '.join(row.name for row in rows)}")
     before, now = ([failure for each in side if (failure := _failure(each))] for side in (old, new))
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
@@ -116,6 +121,7 @@ def compare_documents(
         conditions=tuple(conditions),
         fail_inconclusive=fail_inconclusive,
         is_service=is_service,
+        overall=tuple(overall),
     )
 
 
@@ -150,7 +156,8 @@ def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: flo
 
 def _rows(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn], *, service: bool
-) -> list[ComparisonRow]:
+) -> tuple[list[ComparisonRow], list[ComparisonRow]]:
+    """The ``rows`` and the ``overall`` rows of a comparison."""
     runs = [*old, *new]
     kinds = sorted(set.intersection(*(each.kinds for each in runs)))
     if len({each.run.phase for each in runs}) > 1 or not kinds:
@@ -168,19 +175,20 @@ def _rows(
                     kind, rank, compare(ours, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
                 )
             )
-    if all(each.kinds == set(kinds) for each in runs):
-        rows += _overall_rows(old, new, level, service=service)
-    return rows
+    if any(each.kinds != set(kinds) for each in runs):
+        return rows, []
+    narrow = _smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
+    return rows, list(_overall_rows(old, new, level, narrow, service=service))
 
 
 def _overall_rows(
-    old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, *, service: bool
+    old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, narrow: float, *, service: bool
 ) -> Iterator[ComparisonRow]:
     sides = [[each.overall(level, service=service) for each in side] for side in (old, new)]
     for name in OVERALL:
         if all(name in run for side in sides for run in side):
             ours, theirs = ([run[name] for run in side] for side in sides)
-            yield ComparisonRow(name, None, compare(ours, theirs, level, more_is_faster=name in TITLES))
+            yield ComparisonRow(name, None, compare(ours, theirs, level, more_is_faster=name in TITLES, narrow=narrow))
 
 
 def _capacity_rows(

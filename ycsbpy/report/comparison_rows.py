@@ -31,7 +31,7 @@ _WIDEST = 100
 @dataclass(frozen=True, slots=True)
 class ComparisonRow:
     """One figure. ``kind`` is the kind of operation. For a rate, it is ``TOTAL`` or ``CAPACITY``, and ``rank`` is None.
-    An overall figure has no rank either, and its name as its kind. Latencies are in nanoseconds."""
+    In ``Comparison.overall``, ``kind`` is the figure's name and ``rank`` is None. Latencies are in nanoseconds."""
 
     kind: str
     rank: float | None
@@ -80,7 +80,7 @@ class FailOn:
     def concerns(self, kind: str, rank: float | None) -> bool:
         """Whether it is about this figure."""
         if rank is None:
-            return kind in (TOTAL, CAPACITY) and self.name in (RATE, kind)
+            return self.name in (RATE, kind)
         own_kind, _, _ = self.name.rpartition(".p")
         return rank == self.rank and own_kind.upper() in ("", kind.upper())
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import TITLES
-from ycsbpy.report.comparison_rows import OVERALL, change_text, interval_text
+from ycsbpy.report.comparison_rows import change_text, interval_text
 from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.statistics.comparison import Speed
 from ycsbpy.wording import duration, per_second
@@ -36,7 +36,7 @@ def comparison_lines(comparison: Comparison) -> list[str]:
     if max(map(len, comparison.labels)) > _LONGEST_TITLE:
         above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
         comparison = replace(comparison, labels=("", ""))
-    rows = [head(comparison), *map(cells, comparison.rows)]
+    rows = [head(comparison), *map(cells, comparison.rows + comparison.overall)]
     lines = [line for text in above for line in wrapped(text)]
     if comparison.rows:
         lines += ["", *table_lines(rows, numbers=(1, 2, 3))]
@@ -48,7 +48,8 @@ def comparison_lines(comparison: Comparison) -> list[str]:
 def comparison_markdown(comparison: Comparison) -> str:
     """Return the result as Markdown, with a table. Names, labels and error texts stay text."""
     rows = [f"| {' | '.join(map(_escape_markdown, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
-    rows += [f"| {' | '.join((_escape_markdown(name), *figures))} |" for name, *figures in map(cells, comparison.rows)]
+    for name, *figures in map(cells, comparison.rows + comparison.overall):
+        rows.append(f"| {' | '.join((_escape_markdown(name), *figures))} |")
     below = [*(text for text, _ in gate(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
     sentences = _escape_markdown("; ".join(text for text, _ in headline(comparison)))
@@ -67,19 +68,8 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "headlines": [text for text, _ in headline(comparison)],
         "old": {"label": old_label, "reports": list(comparison.old)},
         "new": {"label": new_label, "reports": list(comparison.new)},
-        "figures": [
-            {
-                "name": row.name,
-                "unit": row.unit,
-                "old": row.change.old,
-                "new": row.change.new,
-                "change": row.change.change,
-                "low": row.change.low if row.change.low > -1 else None,
-                "high": row.change.high if math.isfinite(row.change.high) else None,
-                "verdict": row.change.speed.value,
-            }
-            for row in comparison.rows
-        ],
+        "figures": [_row_json(row) for row in comparison.rows],
+        "overall": [_row_json(row) for row in comparison.overall],
         "checks": [
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
             for check in comparison.checks
@@ -87,6 +77,19 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "problems": [asdict(problem) for problem in comparison.problems],
         "warnings": list(comparison.warnings),
         "notes": list(comparison.notes),
+    }
+
+
+def _row_json(row: ComparisonRow) -> dict[str, Any]:
+    return {
+        "name": row.name,
+        "unit": row.unit,
+        "old": row.change.old,
+        "new": row.change.new,
+        "change": row.change.change,
+        "low": row.change.low if row.change.low > -1 else None,
+        "high": row.change.high if math.isfinite(row.change.high) else None,
+        "verdict": row.change.speed.value,
     }
 
 
@@ -99,8 +102,9 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
     rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in Speed}
     for speed in (Speed.SLOWER, Speed.FASTER):
-        named = [row for row in rows[speed] if row.name not in OVERALL] or rows[speed]  # those mostly repeat the others
-        if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in named):
+        if not rows[speed]:  # otherwise the overall rows would only repeat the change
+            rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
+        if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
             yield f"{names}: {speed.value} ({figures})", speed
     if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
         return

@@ -48,7 +48,7 @@ def comparison_report(
         f'<p class="soft">ycsbpy compare: {now} against {before}</p>',
         heading(subject, title, kind),
         verdict_list(lines + [("warn", text) for text in comparison.warnings]),
-        table([*map(escape, head(comparison))], map(_cells, comparison.rows), kind="comparison"),
+        table([*map(escape, head(comparison))], map(_cells, comparison.rows + comparison.overall), kind="comparison"),
         *(f'<p class="soft">{escape(note)}</p>' for note in comparison.notes),
     ]
     if chart := _curves(comparison, old, new):
