@@ -20,6 +20,7 @@ from ycsbpy.report.sweep_result import SweepResult, with_names_of_servers
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.variants import Point, Variant
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
+from ycsbpy.statistics.comparison import Estimate
 
 OLD, NEW = "tidb://root@db1/test", "tidb://root@db2/test"
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None, sql_scenario="oltp")
@@ -198,3 +199,26 @@ def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
     runs = variant(report(1, old), database=OLD), variant(report(1, old | {"index_first": "false"}), database=NEW)
     (problem,) = SweepResult(runs).problems
     assert (problem.kind, problem.text.split()[-1]) == (Kind.UNEQUAL_RUNS, "index_first")
+
+
+def two_servers(*tests):
+    """A sweep in which each test has the logarithms of the old rates and of the new rates."""
+    point, variants = Point.of(report()), []
+    for number, sides in enumerate(tests):
+        for database, logarithms in zip((OLD, NEW), sides, strict=True):
+            points = (replace(point, figures={**point.figures, "rate": Estimate(each, 0.01)}) for each in logarithms)
+            variants.append(Variant({"database": database, "workload": str(number)}, tuple(points)))
+    return SweepResult(tuple(variants))
+
+
+def test_the_best_variants_are_those_that_the_table_calls_faster():
+    result = two_servers(*(([0], [0.05 * step]) for step in range(10)))
+    faster = [row["rate_verdict"] == "faster" for row in records(result)]
+    assert 0 < sum(faster) < 9
+    assert [each in result.best for each in result.variants] == faster
+
+
+@pytest.mark.parametrize(("noise", "verdict"), [(0.01, "faster"), (0.4, "inconclusive")])
+def test_two_runs_that_agree_prove_little_if_the_other_tests_are_noisy(noise, verdict):
+    result = two_servers(([0, 0.01], [0.15, 0.16]), ([0, noise], [noise, 0]))
+    assert (records(result)[1]["rate_verdict"], bool(result.best)) == (verdict, verdict == "faster")

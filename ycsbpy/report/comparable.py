@@ -6,15 +6,18 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import WORKLOAD, facts_of
+from ycsbpy.report.variants import SERVER, WORKLOAD, facts_of, name_of
+from ycsbpy.statistics.comparison import RATE, level_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.report.variants import Variant
 
-__all__ = ["by_test", "without_effect"]
+__all__ = ["SERVER_FIGURES", "by_test", "level_for_servers", "server_pairs", "server_variable", "without_effect"]
 
+SERVER_FIGURES = (RATE, "p95")
+"""The figures by which servers are compared."""
 _TEST = {"command", WORKLOAD, *PROPORTIONS, "minscanlength", "maxscanlength", "scanlengthdistribution"}
 _DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
@@ -48,3 +51,25 @@ def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
         if names := differing(list(group.values())):
             found |= dict.fromkeys(group, "; ".join(f"{name} has no effect ({reasons[name]})" for name in names))
     return found
+
+
+def server_variable(variants: Sequence[Variant]) -> str:
+    """The name of the variable that chooses the server; empty if there is none."""
+    varied = differing([variant.values for variant in variants])
+    names = [name for name in varied if name in ("database", SERVER) or name.endswith((".pd", ".host", ".port"))]
+    names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
+    return next(iter(names), "")
+
+
+def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
+    """Pairs of a variant on the first server and the same variant on another server."""
+    if not (variable := server_variable(variants)):
+        return []
+    by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
+    pairs = [(by_name.get(name_of({**new.values, **baseline}), new), new) for new in variants]
+    return [(old, new) for old, new in pairs if old is not new]
+
+
+def level_for_servers(variants: Sequence[Variant]) -> float:
+    """The significance level of one comparison of servers. All these comparisons share 5 %."""
+    return level_of(len(server_pairs(variants)) * len(SERVER_FIGURES))

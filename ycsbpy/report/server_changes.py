@@ -5,18 +5,23 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.report.comparable import by_test, without_effect
+from ycsbpy.report.comparable import (
+    SERVER_FIGURES,
+    by_test,
+    level_for_servers,
+    server_pairs,
+    server_variable,
+    without_effect,
+)
 from ycsbpy.report.comparison_rows import change_text, interval_text
-from ycsbpy.report.variants import SERVER, Variant, figure_text, has_changed_statements, name_of
+from ycsbpy.report.variants import Variant, figure_text, has_changed_statements, name_of
 from ycsbpy.report.winner import limited_by_client
-from ycsbpy.statistics.comparison import RATE, Change, Speed, compare, level_of
+from ycsbpy.statistics.comparison import RATE, Change, Speed, compare, pooled_spread
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 __all__ = ["ServerChange", "change_tables", "change_verdicts", "server_changes"]
-
-_FIGURES = (RATE, "p95")
 
 
 class ServerChange(NamedTuple):
@@ -32,24 +37,16 @@ class ServerChange(NamedTuple):
 
 def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     """The changes of the throughput and the p95; empty unless a variable chooses the server."""
-    varied = [name for name in variants[0].values if len({each.values[name] for each in variants}) > 1]
-    servers = [name for name in varied if name in ("database", SERVER) or name.endswith((".pd", ".host", ".port"))]
-    servers += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
-    if not servers:
-        return []
-    variable = servers[0]
-    by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
-    pairs = [(by_name.get(name_of({**new.values, **baseline}), new), new) for new in variants]
-    pairs = [(old, new) for old, new in pairs if old is not new]
-    level = level_of(len(pairs) * len(_FIGURES))  # any of the comparisons could show a change by chance
-    return [
-        ServerChange(variable, old, new, figure, *_compare(old, new, figure, level))
-        for figure in _FIGURES
-        for old, new in pairs
-    ]
+    variable, level = server_variable(variants), level_for_servers(variants)
+    changes = []
+    for figure in SERVER_FIGURES:
+        spread = pooled_spread([variant.estimates(figure) for variant in variants if not variant.failures])
+        for old, new in server_pairs(variants):
+            changes.append(ServerChange(variable, old, new, figure, *_compare(old, new, figure, level, spread)))
+    return changes
 
 
-def _compare(old: Variant, new: Variant, figure: str, level: float) -> tuple[Change | None, str]:
+def _compare(old: Variant, new: Variant, figure: str, level: float, spread: float) -> tuple[Change | None, str]:
     if old.failures or new.failures:
         return None, "failed"
     if figure not in old.figures or figure not in new.figures:
@@ -59,9 +56,9 @@ def _compare(old: Variant, new: Variant, figure: str, level: float) -> tuple[Cha
     if without_effect([old, new]):
         return None, "no effect"
     sides, limited = [old.estimates(figure), new.estimates(figure)], limited_by_client([old, new])
-    if not new.points[0].capacity:  # show the interval of what was measured; the verdict names the client's part
+    if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
         sides = [[run._replace(at_least=False) for run in side] for side in sides]
-    change = compare(sides[0], sides[1], level, more_is_faster=figure == RATE)
+    change = compare(sides[0], sides[1], level, more_is_faster=figure == RATE, least_spread=spread)
     winner = {Speed.FASTER: new, Speed.SLOWER: old}.get(change.speed)
     if any(variant is not winner for variant in limited):
         return change, "client-limited"

@@ -6,11 +6,11 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.report.caveats import some_of
-from ycsbpy.report.comparable import by_test, without_effect
+from ycsbpy.report.comparable import by_test, level_for_servers, without_effect
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing
 from ycsbpy.report.variants import LEVEL, Variant, facts_of, has_changed_statements, name_of
-from ycsbpy.statistics.comparison import RATE, Speed, compare
+from ycsbpy.statistics.comparison import RATE, Speed, compare, pooled_spread
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -36,11 +36,14 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
     if len(contests) == len(measured) > 1:
         yield Decision(None, f"No best {deciding_figure(measured)}: the variants are different tests or data sizes")
     varied = differing([variant.values for variant in measured])
+    contests = [rivals for rivals in contests if len(rivals) > 1]
     for rivals in contests:
-        if len(rivals) > 1:
-            within = differing([variant.values for variant in rivals])
-            test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
-            yield _decision(rivals, test)
+        within = differing([variant.values for variant in rivals])
+        test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
+        level = 2 * LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
+        level = min(level, level_for_servers(variants))  # a winner must not contradict the comparison of servers
+        spread = pooled_spread([variant.estimates(deciding_figure(rivals)) for variant in measured])
+        yield _decision(rivals, test, level, spread)
 
 
 def deciding_figure(variants: Sequence[Variant]) -> str:
@@ -54,7 +57,7 @@ def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
     return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
 
 
-def _decision(rivals: Sequence[Variant], test: Mapping[str, str]) -> Decision:
+def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, spread: float) -> Decision:
     def name(variant: Variant) -> str:
         return name_of({name: value for name, value in variant.values.items() if name not in test})
 
@@ -78,9 +81,9 @@ def _decision(rivals: Sequence[Variant], test: Mapping[str, str]) -> Decision:
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(figure))]:
         text = f"a search that ends below the database's limit gives {bound}"
         return Decision(None, f"No best {subject}: {text} ({some_of(map(name, unbounded))})")
-    level = 2 * LEVEL / len(rivals)  # any of them could be ahead by chance
     changes = [
-        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate) for each in others
+        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate, least_spread=spread)
+        for each in others
     ]
     best = name(first)
     if _syncs(first) == {False} and any(True in _syncs(each) for each in others):

@@ -40,6 +40,7 @@ __all__ = [
     "compare",
     "estimates",
     "level_of",
+    "pooled_spread",
     "typical",
 ]
 
@@ -229,13 +230,15 @@ def compare(
     *,
     more_is_faster: bool = False,
     narrow: float = NARROW,
+    least_spread: float = 0.0,
 ) -> Change:
-    """Compare one figure of the old runs with that of the new ones. ``more_is_faster`` is for rates."""
+    """Compare one figure of the old runs with that of the new ones. ``more_is_faster`` is for rates.
+    ``least_spread`` is the spread that other runs under the same conditions have shown."""
     plain = [fmean(run.value for run in side) for side in (old, new)]
     old, new = _usable(old), _usable(new)
     if not old or not new:
         return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
-    cases, weights = _cases((old, new))
+    cases, weights = _cases((old, new), least_spread)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
     below = _half_width([theirs.error_above(ours) for ours, theirs in cases], weights, level)
     above = _half_width([ours.error_above(theirs) for ours, theirs in cases], weights, level)
@@ -249,6 +252,13 @@ def compare(
     else:
         speed = Speed.FASTER if (low > 0) == more_is_faster else Speed.SLOWER
     return Change(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed)
+
+
+def pooled_spread(groups: Sequence[Sequence[Estimate]]) -> float:
+    """The spread within several groups of repeated runs; 0 without repetitions. The few runs of one group can agree by
+    chance, even on a noisy machine."""
+    variances = [stdev(run.value for run in runs) ** 2 for runs in map(_usable, groups) if len(runs) > 1]
+    return math.sqrt(fmean(variances or [0.0]))
 
 
 def typical(runs: Sequence[Estimate], level: float = 0.05) -> Range:
@@ -288,9 +298,9 @@ def _usable(runs: Sequence[Estimate]) -> list[Estimate]:
     return [run for run in runs if math.isfinite(run.error)]
 
 
-def _cases(sides: Sequence[Sequence[Estimate]]) -> tuple[list[list[_Side]], list[float]]:
+def _cases(sides: Sequence[Sequence[Estimate]], least_spread: float = 0.0) -> tuple[list[list[_Side]], list[float]]:
     """The sides for each possible spread, and how probable that spread is after these runs."""
-    expected = fmean(min(run.spread, UNSTEADY) for side in sides for run in side)
+    expected = fmean(min(max(run.spread, least_spread), UNSTEADY) for side in sides for run in side)
     cases = [[_Side.of(side, spread) for side in sides] for spread in _SPREADS]
     fits = [_prior(at, expected) + sum(side.fit for side in case) for at, case in zip(_SPREADS, cases, strict=True)]
     best = max(fits)
