@@ -34,7 +34,7 @@ oltp = Scenario("oltp", recordcount=10_000, tables=table_names)
 oltp.parameter("tables", 1, "The number of tables, each with recordcount rows.", minimum=1, maximum=200, subset=True)
 oltp.parameter("point_selects", 10, "The reads of single rows in a transaction.", minimum=0)
 oltp.parameter("range_size", 100, "The rows that a range query reads.", minimum=1, maximum=10**8)
-oltp.parameter("test", "read_write", "The name of sysbench's test, without oltp_.", choices=TESTS)
+oltp.parameter("test", "read_write", "The name of sysbench's test, such as read_write.", choices=TESTS)
 oltp.parameter("table_prefix", "", "With sbtest, use the tables that sysbench has prepared.")
 oltp.derive("names", table_names)
 

@@ -71,5 +71,4 @@ class Clusters:
 
 
 def _place(case: Case) -> tuple[object, ...]:
-    of_tikv = map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf"))
-    return (*case.server, *case.session_variables, *of_tikv)
+    return (*case.server, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))

@@ -49,7 +49,8 @@ RELOADS = ("changed", "always", "never")
 _SUITE = ("a", "b", "c", "f", "d", "e")
 """The workloads that insert come last, so that the others share a table."""
 _DATABASE, _FILE, _ENV = "database", "file", "env."
-_SESSION, _VARIABLES_IN_DB = "mysql.session.", re.compile(r"\?.*=.*")
+_ADDRESS = (".host", ".hostaddr", ".port", ".socket", ".url", ".db")
+_SESSION = "mysql.session."
 _ALIASES = {
     "db": _DATABASE,
     "threads": "threadcount",
@@ -127,15 +128,16 @@ class Case:
         if database.capabilities.needs_tikv:
             return ()
         values = self.config.everything()
-        values["mysql.db"] = _VARIABLES_IN_DB.sub("", values.get("mysql.db", ""))
         names = (entry.name for entry in database.choice.driver_class.properties if entry.name != f"{_SESSION}*")
-        return (self.database, *(values.get(name, "") for name in names))
+        variables = (f"{name}={value}" for name, value in self.settings.items() if name.startswith(_SESSION))
+        return (self.database, *(values.get(name, "") for name in names), *variables)
 
-    @property
-    def session_variables(self) -> list[str]:
-        """These name no other server, but the server may refuse them, and they may change what a load creates."""
-        in_db = _VARIABLES_IN_DB.findall(self.settings.get("mysql.db", ""))
-        return in_db + [f"{name}={value}" for name, value in self.settings.items() if name.startswith(_SESSION)]
+    @cached_property
+    def address(self) -> list[str]:
+        """Where the variant's tables are. Unlike ``server``, this leaves out the options of the connection."""
+        properties = database_of(self.database, self.job.config).choice.driver_class.properties
+        values = self.config.everything()
+        return [values.get(entry.name, "").partition("?")[0] for entry in properties if entry.name.endswith(_ADDRESS)]
 
     @property
     def has_tables(self) -> bool:

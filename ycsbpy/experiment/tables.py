@@ -56,6 +56,7 @@ class Tables:
         self.key = {case: checksum(_records(case.config), _place(case)) for case in plan.cases}
         self.users = {key: case for case, key in self.key.items()}
         """One variant for each table."""
+        self._runs = plan.runs
         self._told: set[str] = set()
         records = [_records(case.config) for case in plan.cases]
         self._are_alike = all(each == records[0] for each in records)
@@ -63,6 +64,7 @@ class Tables:
     def check(self, case: Case, config: Config) -> None:
         """Raise ``UsageError`` if neither the variant nor the user's table says how many records there are, or
         if the sweep would have to replace tables that it has not loaded."""
+        self._check_deletes(case, config)
         has_to_create = _own_tables(config) and case.job.workload.needs_load and not self._state.tables
         if has_to_create and not self._like_users_table(case.database, config)[1]:
             _check_names_are_free(case.database, config)
@@ -70,6 +72,21 @@ class Tables:
             config, fits = self._like_users_table(case.database, config)
             if not fits:
                 Job.of("load", case.database, _for_load(config))
+
+    def _check_deletes(self, case: Case, config: Config) -> None:
+        """Refuse runs after oltp's test ``delete`` on the user's tables. Missing rows would make those runs faster."""
+        if case.identity is not IDENTITIES["oltp"] or self._options.reload == "never":
+            return
+        *earlier, _ = (
+            run.case for run in self._runs if run.case.identity is case.identity and run.case.address == case.address
+        )
+        if not any("delete" in each.job.workload.operation_names(Phase.RUN) for each in earlier):
+            return
+        if not case.job.workload.needs_load or self._like_users_table(case.database, config)[1]:
+            raise UsageError(
+                "the test delete would remove rows that later runs need, and a sweep does not reload your tables; "
+                "run delete once and last, let the sweep load its own tables, or accept this with --reload never"
+            )
 
     async def drop_earlier(self, config_of: Callable[[Case], Config]) -> None:
         """Drop the tables that an earlier release has loaded for these variants. No variant has their keys, because
@@ -119,7 +136,7 @@ class Tables:
     async def _free_names(self, case: Case) -> None:
         """Drop the tables of other variants whose names this variant's load needs."""
         for other in self.users.values():
-            if self.key[other] != self.key[case] and other.server == case.server and _may_share_names(other, case):
+            if self.key[other] != self.key[case] and _may_share_names(other, case) and other.address == case.address:
                 await self.drop(other, other.config)
 
     async def drop(self, case: Case, config: Config) -> None:
@@ -221,7 +238,7 @@ class Tables:
 
 
 def _may_change_size(case: Case) -> bool:
-    """Whether a run may add or remove records. Nothing tells what a user's scenario does."""
+    """Whether a run may add or remove records. A user's scenario is assumed to do so."""
     operations = set(case.job.workload.operation_names(Phase.RUN))
     if case.identity is IDENTITIES["oltp"]:  # its other tests insert each row that they delete
         return bool(operations & {"insert", "delete"})
@@ -268,7 +285,7 @@ def _using_line(config: Config) -> str:
 
 
 def _place(case: Case) -> list[object]:
-    return [*map(case.config.value, _PLACE), *case.server, *case.session_variables]
+    return [*map(case.config.value, _PLACE), *case.server]
 
 
 def _records(config: Config) -> tuple[object, ...]:

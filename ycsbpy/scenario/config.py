@@ -146,6 +146,8 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = scenario_in(source) if isinstance(source, Script) else source
     extra = [*extra, *_properties(scenario, _checksum_of(source))]
+    if identity_of(source) is IDENTITIES["oltp"]:
+        extra = [oltp_rules.with_sysbench_names(entry) for entry in extra]
     if all(entry.name != WORKERS for entry in extra):
         extra.append(workers_property(is_shipped=identity_of(source) is not None))
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)

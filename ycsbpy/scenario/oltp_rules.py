@@ -1,4 +1,4 @@
-"""What commands must know about the shipped model ``oltp``, and a scenario cannot declare.
+"""The rules for the shipped model ``oltp`` that the interface of scenarios cannot express.
 
 With ``table_prefix``, the tables are sysbench's: the model then has no load, and keeps no notes. With ``index_first``,
 it has no ``after_load``, so that the parts of its load need not wait for each other.
@@ -18,6 +18,7 @@ from ycsbpy.scenario.model_identity import IDENTITIES, identity_of
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
+    from ycsbpy.config.property_class import Property
     from ycsbpy.scenario.definition import Scenario
 
 __all__ = [
@@ -27,6 +28,7 @@ __all__ = [
     "implied_by_parts",
     "is_oltp",
     "with_implied_values",
+    "with_sysbench_names",
     "without_unused_steps",
 ]
 
@@ -35,6 +37,11 @@ _IN_PARTS = "a load in parts"
 
 def is_oltp(config: Config) -> bool:
     return isinstance(config, LoadConfig) and identity_of(config.source) is IDENTITIES["oltp"]
+
+
+def with_sysbench_names(entry: Property) -> Property:
+    """Let the parameter ``test`` also accept full names such as ``oltp_read_write``."""
+    return replace(entry, aliases=tuple(SYSBENCH_TESTS.items())) if entry.name == "test" else entry
 
 
 def with_implied_values(config: Config, name: str) -> Config:
@@ -71,13 +78,13 @@ def for_load(config: LoadConfig) -> Config:
         for name, text in values.items():
             adapted = adapted.with_value(name, text, _IN_PARTS)
         used = ", ".join(f"{name}={text}" for name, text in values.items())
-        adapted = adapted.with_warning(f"a load in parts has {used}; --workers keeps the defaults")
+        adapted = adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
     return adapted
 
 
 def implied_by_parts(config: Config) -> list[str]:
-    """The parameters that ``for_load`` has set. Any completely loaded table also works with their values, so a load
-    that adds rows to such a table may change them."""
+    """The parameters that ``for_load`` has set for a partial load. They need not match those of an existing table,
+    because their values work with every completely loaded table."""
     return [name for name in config.settings if config.origin(name) == _IN_PARTS]
 
 

@@ -104,3 +104,22 @@ def test_runs_with_the_same_seed_insert_new_rows(server, auto_inc):
 def test_a_duplicate_id_from_the_server_is_a_failure(server):
     server.sql("ALTER TABLE oltp_rows ALTER id RESTART WITH 1")
     assert "auto_inc=false" in invoke(server, "run -P oltp_insert", 1, tables=1, operationcount=1).output
+
+
+@on(PostgreSQL)
+def test_a_sweep_runs_nothing_after_deletes_from_the_tables_of_the_user(server):
+    for properties in ({}, PREPARED):
+        refused = invoke(server, "sweep -P oltp --vary test=oltp_delete,point_select", 2, **properties)
+        assert "--reload" in refused.output
+    assert rows_in(server, "oltp_rows", "oltp_rows2") == 6
+    invoke(server, "sweep -P oltp --vary test=oltp_point_select,oltp_delete", operationcount=1)
+    assert rows_in(server, "oltp_rows", "oltp_rows2") == 5
+
+
+@on(PostgreSQL)
+@pytest.mark.long
+def test_variants_with_other_connection_options_take_turns_with_their_tables(server):
+    invoke(server, "drop --yes -P oltp")
+    vary = "--vary pg.options=-cwork_mem=1MB,-cwork_mem=2MB"
+    invoke(server, f"sweep -P oltp {vary} --repeat 2", recordcount=3, operationcount=1)
+    assert server.sql("SELECT to_regclass('oltp_rows')") == ""
