@@ -177,10 +177,9 @@ def test_a_parameter_of_the_load_is_a_data_size():
     assert [text.partition(":")[0].split()[-1] for text in result.verdicts] == ["rows=1", "rows=2"]
 
 
-def test_the_warnings_of_drivers_name_unused_settings():
-    warnings = ("--vary: pg.sslmode: has no effect: no TLS", "redis.max_redirects has no effect without a cluster")
-    found = unused_settings(replace(report().document, warnings=warnings))
-    assert found == {"pg.sslmode": "no TLS", "redis.max_redirects": "without a cluster"}
+def test_an_earlier_report_names_unused_settings_in_a_warning():
+    warnings = ("the scenario does not use fieldcount, fieldlength", "mongodb.url: its user has no effect here")
+    assert list(unused_settings(replace(report().document, warnings=warnings))) == ["fieldcount", "fieldlength"]
 
 
 def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():

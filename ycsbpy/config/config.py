@@ -21,6 +21,7 @@ from ycsbpy.config import go_ycsb
 from ycsbpy.config.expansion import expanded, references
 from ycsbpy.config.input_files import file_name
 from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, remember, safe_text
+from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
@@ -491,7 +492,7 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
         if entry is None:
             unknown[item.name] = item.text
             if name.partition(".")[0] in foreign:
-                notes.append(f"{item.where}: {printable(item.name)}: has no effect: it is for another database")
+                notes.append(no_effect(printable(item.name), "it is for another database", where=item.where))
             elif name not in variables:
                 notes.append(
                     _unknown_property(item, table, extra, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS)
@@ -620,7 +621,7 @@ def _note_on_ignored(entry: Property, written: _Written) -> list[str]:
         asks_for_nothing = entry.default is not None and entry.parse(written.text) == entry.default_value
     except ValueError:
         asks_for_nothing = False
-    return [] if asks_for_nothing else [f"{written.where}: {written.name}: has no effect: {entry.ignored}"]
+    return [] if asks_for_nothing else [no_effect(written.name, entry.ignored, where=written.where)]
 
 
 def _notes_on_text(entry: Property, written: _Written) -> list[str]:

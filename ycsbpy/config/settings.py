@@ -16,6 +16,7 @@ from ycsbpy._native.workload import STAMP_SIZE
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
+from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.shard import WHOLE, Shard, start_time_ns
 from ycsbpy.config.stages import Stage, parse_stages
 from ycsbpy.config.tls import TlsFiles, file_problem
@@ -362,7 +363,8 @@ def _exponent_warnings(config: Config) -> list[str]:
     if uses_exponent or config.number("zipfian.exponent") == YCSB_EXPONENT:
         return []
     exponent = _value_and_origin(config, "zipfian.exponent")
-    return [f"{exponent} has no effect with {_value_and_origin(config, 'requestdistribution')}"]
+    text = f"{exponent} has no effect with {_value_and_origin(config, 'requestdistribution')}"
+    return [no_effect("zipfian.exponent", "it needs another requestdistribution", text)]
 
 
 def clash(config: Config, reason: str, *names: str) -> PropertyError:
@@ -428,7 +430,8 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
         raise config.error("stages", str(error)) from None
     given = config.rank("operationcount") >= config.rank("stages") and config.integer("operationcount")
     if given:
-        return stages, ["operationcount is not used: the stages define the length of the run"]
+        reason = "the stages define the length of the run"
+        return stages, [no_effect("operationcount", reason, f"operationcount is not used: {reason}")]
     return stages, []
 
 
@@ -632,7 +635,7 @@ def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
     if not config.items("slo"):
         needs["slo.abort"] = "an objective (--slo)"
     return [
-        f"{_value_and_origin(config, name)} has no effect without {needed}"
+        no_effect(name, f"it needs {needed}", f"{_value_and_origin(config, name)} has no effect without {needed}")
         for name, needed in needs.items()
         if not config.is_default(name)
     ]

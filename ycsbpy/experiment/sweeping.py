@@ -113,9 +113,13 @@ class _Sweep:
                 self._note_failure(run, error)
             document = None
         if document is not None and not self._stop.reason:
-            document = replace(document, environment={**document.environment, "arguments": _command(self._plan)})
+            environment = {**document.environment, "arguments": _command(self._plan)}
             if "label" in run.case.values and not self._options.before:
-                document = replace(document, warnings=(*document.warnings, "label has no effect without --before"))
+                environment["unused_settings"] = {
+                    **environment.get("unused_settings", {}),
+                    "label": "it needs --before",
+                }
+            document = replace(document, environment=environment)
             write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
             self._has_report = True
             self._detail(_outcome(document))

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.no_effect import NoEffectWarning
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
@@ -247,6 +248,10 @@ class Job:
             around["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
             around |= self.config.parameter_roles()
+        warnings = tuple(warnings)
+        for warning in (*self.warnings, *warnings):
+            if isinstance(warning, NoEffectWarning):
+                around.setdefault("unused_settings", {}).update(warning.reasons)
         added = (entry for name, entry in self.config.properties.items() if name not in PROPERTY_TABLE)
         if names := [entry.name for entry in added if not entry.affects_result]:  # a reader may lack the driver
             around["not_affecting"] = " ".join(names)
@@ -260,7 +265,7 @@ class Job:
             cluster=cluster or {},
             driver=driver or {},
             phases=tuple(phases),
-            warnings=tuple(warnings),
+            warnings=warnings,
             problems=tuple(problems),
             events=tuple(events),
             environment=around,

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
+from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.drivers.capabilities import Intent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
@@ -113,7 +114,7 @@ def _check_dropdata(job: Job, warn: Say) -> None:
     if job.drops and (not job.settings.shard.is_whole or job.config.integer("insertstart")):
         raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
     if job.command != "load" and replace(job, command="load").drops:
-        warn("dropdata: has no effect: a table is dropped only before a load")
+        warn(no_effect("dropdata", "a table is dropped only before a load"))
 
 
 def _check_inserts_of_shard(job: Job) -> None:

@@ -52,6 +52,7 @@ _ENVIRONMENT = {
     "arguments": list[str],
     "versions": dict[str, str],
     "unused_parameters": list[str],
+    "unused_settings": dict[str, str],
     "load_parameters": list[str],
     "python": str,
     "system": str | None,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 
@@ -15,17 +14,8 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_WARNING = re.compile(
-    r"the scenario does not use (?P<names>.+)"
-    r"|(?<![^ ])(?P<name>[\w.]+)(=\S* \(.*?\)|=\S*|:)? (has no effect|is not used):? (?P<reason>.+)"
-)
-"""The checks of settings and drivers warn in these words. Reports of all releases store only the text."""
-_FOR_RAND_TYPES = {
-    "rand_spec_iter": ("special", "gaussian"),
-    "rand_spec_pct rand_spec_res": ("special",),
-    "rand_pareto_h": ("pareto",),
-    "rand_zipfian_exp": ("zipfian",),
-}
+_WARNING_OF_0_6 = "the scenario does not use "
+"""Reports of releases before 0.7.0 name a scenario's unused properties only in this warning."""
 
 
 def unused_settings(document: Document) -> dict[str, str]:
@@ -34,27 +24,22 @@ def unused_settings(document: Document) -> dict[str, str]:
     for patterns, reason in _unmet_conditions(document):
         for pattern in patterns.split():
             unused |= dict.fromkeys(matching(document.everything, pattern), reason)
-    for warning in filter(None, map(_WARNING.search, document.warnings)):
-        if warning["names"]:
-            unused |= dict.fromkeys(warning["names"].split(", "), "the scenario does not use it")
-        else:
-            unused[warning["name"]] = warning["reason"]
+    for warning in document.warnings:
+        if warning.startswith(_WARNING_OF_0_6):
+            unused |= dict.fromkeys(warning.removeprefix(_WARNING_OF_0_6).split(", "), "the scenario does not use it")
+    unused |= document.environment.get("unused_settings", {})
     parameters = document.environment.get("unused_parameters", ())
     return unused | dict.fromkeys(parameters, "no operation of this run uses it")
 
 
 def _unmet_conditions(document: Document) -> Iterator[tuple[str, str]]:
-    """Patterns of properties, with what they need and the run lacks. These properties cause no warning, because files
-    of workloads often set them just in case."""
+    """Name patterns of the properties that do not apply to this run, each with the reason. These properties cause no
+    warning, because workload files often set them just in case."""
     value = document.everything.get
     if document.database == "tikv" and value("tikv.type") == "raw":
         yield "tikv.async_commit tikv.one_pc tikv.pessimistic txn.*", "it needs tikv.type=txn"
     if any(phase.engine == "python" for phase in document.phases[-1:]):
         yield "native.threads", "the clients ran in Python"
-    if value("workload") == "scenario oltp":
-        for patterns, rand_types in _FOR_RAND_TYPES.items():
-            if value("rand_type") not in rand_types:
-                yield patterns, f"it needs rand_type={rand_types[0]}"
     if value("workload") in CORE_NAMES and "workload_class" not in document.environment:
         yield from _unmet_in_core_workload(document)
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
+from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.shipped_workloads import is_script
 from ycsbpy.config.values import Kind, printable, shown
@@ -113,7 +114,7 @@ class ScenarioConfig(LoadConfig):
         if command != "load" and not self.is_default("batch.size"):
             if self.is_example("batch.size"):
                 return config.without("batch.size")
-            return config.without("batch.size").with_warning("batch.size: has no effect: it is for the scenario's load")
+            return config.without("batch.size").with_warning(no_effect("batch.size", "it is for the scenario's load"))
         if command == "load" and not self.was_set("batch.size"):
             largest = max(len(numbered.numbers) for numbered in self.numbered_steps())
             return config.with_value("batch.size", str(block_size(largest)), DEFAULT_BLOCKS)
@@ -267,7 +268,10 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
         if entry.section in (Section.RECORDS, Section.OPERATIONS) and config.rank(name) >= Rank.FILE
         if name not in used and "insertion_retry" not in name
     ]
-    warnings = [f"the scenario does not use {', '.join(unused)}"] if unused else []
+    warnings: list[str] = []
+    if unused:
+        text = f"the scenario does not use {', '.join(unused)}"
+        warnings.append(no_effect(unused, "the scenario does not use it", text))
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(
             "the scenario has a schema but no tables=[…], so its load is slow, and nothing checks its tables"

@@ -13,6 +13,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.values import printable, shown
 from ycsbpy.errors import PropertyError
 
@@ -117,7 +118,7 @@ def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
         if not entry.ignored:
             config = config.with_value(name, text, where)
         elif text != entry.default:
-            config = config.with_warning(f"{where}: {name}: has no effect: {entry.ignored}")
+            config = config.with_warning(no_effect(name, entry.ignored, where=where))
     return config
 
 
@@ -127,7 +128,7 @@ def _settings_without_effect(config: Config) -> Iterator[str]:
             yield f"{variable}: has no effect: {reason}"
     if all(map(is_socket_folder, config.text("pg.host").split(","))):
         if config.text("pg.sslmode") not in ("disable", "allow", "prefer"):
-            yield f"{config.origin('pg.sslmode')}: pg.sslmode: has no effect: a Unix socket has no TLS"
+            yield no_effect("pg.sslmode", "a Unix socket has no TLS", where=config.origin("pg.sslmode"))
     elif not any(map(config.was_set, ("pg.sslmode", "pg.sslrootcert", "pg.sslcert"))):
         for variable in ("PGSSLROOTCERT", "PGSSLCERT"):
             if os.environ.get(variable, "") not in ("", "system"):
