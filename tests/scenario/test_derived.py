@@ -50,3 +50,11 @@ def test_parameters_choose_the_transaction(scenario):
     assert configured([scenario]).scenario.operations["work"].transaction is False
     with pytest.raises(UsageError, match="transaction must be"):
         configured([scenario], ["parts=4"]).make_workload(0)
+
+
+def test_a_later_parameter_is_not_hidden_by_a_derived_value():
+    scenario = ycsbpy.Scenario("shop")
+    scenario.derive("size", lambda: 1)
+    scenario.parameter("size", 2)
+    with pytest.raises(UsageError, match="derived"):
+        ycsbpy.run(scenario, database="memory")

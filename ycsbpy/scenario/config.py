@@ -250,6 +250,7 @@ def _check(config: Config, scenario: Scenario) -> None:
         raise config.error(WORKERS, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
+    scenario._check_derived_names()  # noqa: SLF001  ours
     for step in scenario.steps:
         check_signature(step, scenario)
     for step in (*scenario.steps, *_plain_steps(scenario)):

@@ -68,7 +68,7 @@ class Step:
     weight_function: Step | None = None
     """Returns the weight for the parameters of a command. ``weight`` is then the one for their defaults."""
     transaction_function: Step | None = None
-    """The same for ``transaction``."""
+    """Returns ``transaction`` for the parameters of a command."""
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -190,8 +190,8 @@ class Scenario:
         """Declare a parameter, which ``-p NAME=VALUE`` sets. It has the type of its default. Each function with an
         argument of this name gets its value.
 
-        A run or a check must have the value of the load. With ``subset``, it may have a lower one: the parameter counts
-        parts of the data, such as warehouses, of which it then uses the first."""
+        If the load uses the parameter, runs and checks must have the same value. ``subset`` allows them a lower value.
+        Use it for a parameter that counts parts of the data, such as warehouses."""
         _check_name(name, "a parameter")
         if find_property(name.lower()) is not None:
             raise UsageError(f"{name} is a property of ycsbpy: use it without declaring it, or choose another name")
@@ -217,17 +217,23 @@ class Scenario:
         this name gets it. ``function`` is a plain function or a class, whose arguments are filled by name; it is called
         several times, and can raise ``UsageError`` to refuse the parameters."""
         _check_name(name, "a derived value")
-        if name in self.parameters or name in self.lookups or find_property(name.lower()) is not None:
-            raise UsageError(f"{name} is a parameter, a property or a function of before_run; choose another name")
+        if name in ("db", "draw") or name in self._derived or find_property(name.lower()) is not None:
+            raise UsageError(f"{name} is already a property or another argument; choose another name")
         if not callable(function) or inspect.iscoroutinefunction(function):
             raise UsageError(f"{name}: derive needs a plain function or a class, not {function!r:.40}")
         step = _plain_step(name, function)
         if name in self._inputs_of([step]):
             raise UsageError(f"{name} cannot be derived from itself")
         self._derived[name] = step
+        self._check_derived_names()
+
+    def _check_derived_names(self) -> None:
+        for name in self._derived:
+            if name in self.parameters or name in self.lookups:
+                raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
     def _inputs_of(self, steps: Iterable[Step]) -> list[str]:
-        """The names of the arguments of these steps, and of all from which those are derived."""
+        """The argument names of these steps, including the arguments of the derived values that the steps use."""
         names = [argument.name for step in steps for argument in step.arguments]
         if derived := [self._derived[name] for name in names if name in self._derived]:
             names += self._inputs_of(derived)
