@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
+from ycsbpy.measure.statement_words import name_in_0_6
 from ycsbpy.measure.windows import added
 
 __all__ = ["BEGINNINGS", "OTHER_STATEMENTS", "CallCounts", "StatementCounts", "reads_rows", "timed_calls"]
@@ -33,6 +34,21 @@ class StatementCounts:
         count, failed, sum_ns = self.count + other.count, self.failed + other.failed, self.sum_ns + other.sum_ns
         places = tuple(sorted({*self.places, *other.places}))
         return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns), places)
+
+
+class _Statements(dict[str, StatementCounts]):
+    """Lets programs also look up a statement by the name that earlier releases gave it."""
+
+    def __missing__(self, name: str) -> StatementCounts:
+        if name not in self:
+            raise KeyError(name)
+        return sum((each for text, each in self.items() if name_in_0_6(text) == name), StatementCounts())
+
+    def __contains__(self, name: object) -> bool:
+        return super().__contains__(name) or name in map(name_in_0_6, self)
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return self[name] if name in self else default  # noqa: SIM401  this is get
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +84,10 @@ class CallCounts:
     key_calls: Mapping[str, StatementCounts] = field(default_factory=dict)
     own_in_transactions_ns: int = 0
     expected: Mapping[str, int] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        if any(name != name_in_0_6(name) for name in self.statements):
+            object.__setattr__(self, "statements", _Statements(self.statements))
 
     @property
     def finds_nothing(self) -> bool:

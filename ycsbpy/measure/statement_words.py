@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-__all__ = ["CUT", "name_of", "words_of"]
+__all__ = ["CUT", "name_in_0_6", "name_of", "words_of"]
 
 CUT = "…"
 """It ends the name of a statement that is too long."""
@@ -30,6 +30,12 @@ def name_of(statement: str) -> str:
     lines = (f"{line} ↵" if "--" in line or "#" in line else line for line in statement.split("\n"))
     name = " ".join(" ".join(lines).split()).removesuffix(" ↵")
     return name if len(name) <= _LONGEST_NAME else name[:_LONGEST_NAME] + CUT
+
+
+def name_in_0_6(name: str) -> str:
+    """The shorter name that releases before 0.7.0 gave the same statement."""
+    name = name.replace(" ↵", "")
+    return name if len(name) <= 300 else f"{name[:300]}…"
 
 
 @lru_cache(maxsize=8192)

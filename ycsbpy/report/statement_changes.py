@@ -8,6 +8,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
 from ycsbpy.measure.diagnosis import subject_in
 from ycsbpy.measure.statement_groups import grouped
+from ycsbpy.measure.statement_words import name_in_0_6
 from ycsbpy.measure.windows import added
 from ycsbpy.wording import duration
 
@@ -44,9 +45,9 @@ class Side(NamedTuple):
 
     @property
     def timed(self) -> dict[str, StatementCounts]:
-        """By names that are the same in the reports of earlier releases, which kept only 300 characters."""
+        """The timed statements, under names that also match the reports of earlier releases."""
         timed = timed_calls(self.calls).items()
-        return grouped(added({text.replace(" ↵", "")[:300]: each} for text, each in timed), keep_slow=False)
+        return grouped(added({name_in_0_6(text): each} for text, each in timed), keep_slow=False)
 
     def times_ns(self) -> dict[str, float]:
         """The time of each statement in a mean operation."""
