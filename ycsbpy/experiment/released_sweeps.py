@@ -34,7 +34,7 @@ def default_folder(plan: Plan) -> Path:
 
 
 def _as_in_0_6(plan: Plan, case: Case) -> str:
-    """Some models sent other statements. The result of the sweep warns of that."""
+    """The checksum with a model's earlier statements. Such a sweep continues, and its result has a warning."""
     if case.identity is None or not case.identity.checksum_in_0_6:
         return plan.checksum(case)
     return plan.checksum_with(case, case.settings, case.identity.checksum_in_0_6)

@@ -45,7 +45,7 @@ class _Statements(dict[str, StatementCounts]):
         return sum((each for text, each in self.items() if name_in_0_6(text) == name), StatementCounts())
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(name) or name in map(name_in_0_6, self)
+        return super().__contains__(name) or any(name == name_in_0_6(text) for text in self)
 
     def get(self, name: str, default: Any = None) -> Any:
         return self[name] if name in self else default  # noqa: SIM401  this is get

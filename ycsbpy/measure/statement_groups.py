@@ -25,7 +25,7 @@ _SLOWER, _LARGE_SHARE = 3, 0.25
 
 
 def numbered_like(table: str) -> str:
-    """How the name of a group refers to a table."""
+    """A table's name with ``*`` in place of its number."""
     return f"{table.rstrip(digits)}*"
 
 
@@ -53,13 +53,14 @@ def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = Tr
 
 
 def grouped(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, StatementCounts]:
-    """The sums of ``groups_of``."""
+    """The added counts of each group that ``groups_of`` finds."""
     groups = groups_of(statements, keep_slow=keep_slow)
     return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
 
 
 def _much_slower(group: Mapping[str, StatementCounts]) -> list[str]:
-    """The longest execution of a statement does not count, because a stall can hit any table."""
+    """The statements that are much slower than the rest of their group. The longest execution of each is ignored,
+    because a stall can hit any table."""
     usual_ns = median(each.sum_ns / max(1, each.count) for each in group.values())
     large_ns = _LARGE_SHARE * sum(each.sum_ns for each in group.values())
     return [

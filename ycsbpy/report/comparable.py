@@ -43,7 +43,8 @@ def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
     for variant, point in points.values():
         facts, settings = facts_of(point), {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
-        ignored = facts.unused.keys() | (reasons.keys() - facts.properties.keys())  # a default causes no warning
+        # A run reports an unused setting only if the user has set it, so defaults follow the other runs.
+        ignored = facts.unused.keys() | (reasons.keys() - facts.properties.keys())
         effective = frozenset(item for item in settings.items() if item[0] not in ignored)
         groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
     found: dict[str, str] = {}

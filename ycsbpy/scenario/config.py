@@ -65,7 +65,7 @@ class ScenarioConfig(LoadConfig):
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
-        """A parameter that reaches the load steps only through a derived value counts among these."""
+        """The table properties that are not direct arguments of a load step."""
         of_records = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in of_records]
 

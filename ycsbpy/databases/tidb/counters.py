@@ -98,7 +98,7 @@ class _StatementTimers:
 
 
 def _missing_executions(phase: Summary, counters: Counters) -> str:
-    """Says so if the summary has lost a part of the phase, by an eviction, a restart or the limit of its history."""
+    """A warning if the summary lacks many of our executions, as after an eviction or a restart; otherwise empty."""
     sent = phase.accounting.ok
     if phase.calls:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())

@@ -34,7 +34,7 @@ class DdlJobs:
         self._ended_before: set[int] = set()
 
     async def begin(self) -> None:
-        """The times of jobs come from PD's clock, so they alone could put the index of our own load into the phase."""
+        """Note the jobs that have already ended. Their times cannot tell that, because PD's clock may differ."""
         self._ended_before = {number for number, *_, ended_us in await self._query(_JOBS) if ended_us is not None}
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:

@@ -190,8 +190,8 @@ def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str)
 
 
 def _our_words(text: str, known: Collection[str], cut: Collection[str]) -> str:
-    """The words of a text in the summary. If it or our statement was cut, those of our only statement that fits. The
-    last word before a cut may be incomplete."""
+    """The words by which a text in the summary matches one of our statements. Either text may be truncated, even
+    within a word. The texts then match by their beginning, if exactly one of our statements has that beginning."""
     words = words_of(_CUT_BY_TIDB.sub("", text))
     fitting = {ours for ours in cut if " " in ours and words.startswith(ours.rpartition(" ")[0])}
     if _CUT_BY_TIDB.search(text):
