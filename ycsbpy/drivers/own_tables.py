@@ -39,7 +39,7 @@ COMPUTED = "__computed__"
 
 
 class ScriptRefusedError(NotSupportedError):
-    """A text of ``db.sql`` was not sent, because it would or might do harm."""
+    """A statement or a command was not sent, because it would or might do harm."""
 
 
 class DatabaseObject(NamedTuple):
@@ -67,7 +67,7 @@ class Definitions(NamedTuple):
 
     created: Sequence[DatabaseObject] = ()
     renamed: Sequence[DatabaseObject] = ()
-    """Those whose name the statements may give to an object that they do not create."""
+    """The objects that may be the user's, because the statements rename an existing object to their name."""
 
 
 class Holdings(NamedTuple):
@@ -113,11 +113,11 @@ class Rights:
     foreign_serials: Collection[str] = ()
     """The serial numbers of all tables that existed before the function, and were not the scenario's."""
     mistaken: set[str] = field(default_factory=set)
-    """The references of the user's tables that a ``CREATE TABLE IF NOT EXISTS`` has met. The guard adds to these."""
+    """The references of the user's tables that the scenario has tried to create, and so mistakes for its own."""
     is_trusted: bool = False
-    """Whether they may also remove what is not proven to be the scenario's. A load never may."""
+    """Whether the statements may also remove the user's objects. This is never true in a load."""
     advice: str = ""
-    """How the user can allow that."""
+    """The end of a refusal, which says how the user can allow the statement."""
     is_ready: bool = False
     """Whether the schema has ended without an error."""
     sent_before: frozenset[str] | None = frozenset()
@@ -141,8 +141,11 @@ class Guard:
     def __init__(self, rights: Rights) -> None:
         self.rights = rights
 
+    async def check_load_steps(self, texts: Sequence[str]) -> None:
+        """Raise ``UsageError`` if these texts of the load steps write to a table of ``Rights.mistaken``."""
+
     async def holdings(self, *, has_failed: bool) -> Holdings:
-        """Call this after the function."""
+        """Return what the scenario owns after the function has ended."""
         return Holdings(self.rights.names, self.rights.objects, self.rights.replaceable)
 
 
@@ -221,6 +224,12 @@ class OwnTables(ABC):
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """The objects that have the names of these now, whoever has created them."""
+        return []
+
+    async def dependent_views(
+        self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
+    ) -> list[DatabaseObject]:
+        """The views among the ``candidates`` that cannot exist without these tables and objects."""
         return []
 
     async def definitions_in(self, texts: Sequence[str]) -> Definitions:

@@ -29,7 +29,7 @@ __all__ = ["checksum_of", "texts_of"]
 
 _FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MOST_BYTES = 16 << 20
-_DEFINITION = re.compile(r"\b(create|alter|rename)|\.sql\b", re.IGNORECASE)
+_STATEMENT = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
 _WORD_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
 """The group is empty for a comment, and for the random key of pg_dump. MySQL runs ``/*! … */``."""
 
@@ -115,9 +115,9 @@ class _Collector:
             yield from self._of_node(child, variables)
 
     def _of_variable(self, name: str, value: object) -> list[str]:
-        """A variable that is neither a constant nor a definition may be state, such as a counter."""
+        """A variable that is neither a constant nor a statement may be state, such as a counter."""
         texts = list(self.of_value(value))
-        if name.isupper() or callable(value) or any(map(_DEFINITION.search, texts)):
+        if name.isupper() or callable(value) or any(map(_STATEMENT.search, texts)):
             return texts
         return []
 

@@ -21,7 +21,7 @@ _LOOK_S = 5.0
 
 
 async def note_start_of_run(table: Table) -> None:
-    """The note is written in advance, because the run may be killed."""
+    """Note that this run may empty the tables. That is done in advance, because the run may be killed."""
     await table.write(EMPTIED, _TEXT)
 
 

@@ -37,7 +37,7 @@ class Ownership:
     """Which of a scenario's tables its load has created, by the note, and which exist in the database."""
 
     note: CreatedNote
-    """By today's rule. An empty one if there is none."""
+    """The ``stored`` note without the objects that an earlier release has wrongly listed; empty if none is stored."""
     stored: CreatedNote | None
     disowned: Kept
     """The objects of the ``stored`` note that are not in ``note``."""
@@ -158,7 +158,7 @@ class Inventory:
         return Rights(purpose, self.names, state.ours, note.objects, replaceable, say, is_ready=note.is_ready)
 
     async def foreign_serials(self, state: Ownership) -> set[str]:
-        """The serial numbers of the user's tables. They show a table for what it is after any rename."""
+        """The serial numbers of the user's tables. A rename does not change them."""
         identities = [*(state.present[name] for name in state.ours), *(each.identity for each in state.note.objects)]
         return await self.own.serials() - {"", *map(self.own.serial_of, identities)}
 
@@ -200,7 +200,7 @@ class Inventory:
         return reason
 
     async def refusal(self, state: Ownership, consequence: str) -> UsageError:
-        """The error for such tables. It has the command or the statement that clears the way."""
+        """The error for tables that are not proven to be ours, with the command or statement that deletes them."""
         _, kept = await self.checked_objects(state)
         if interrupted := [str(each) for each, reason in kept.items() if reason is Reason.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"

@@ -54,7 +54,7 @@ class ScenarioDrop:
         return "\n".join([*lines, "Delete?"])
 
     async def drop(self, selection: Selection) -> Sequence[str]:
-        """Return the lines for the user. Not even ``--all-keys`` drops something of somebody else."""
+        """Drop the scenario's objects, and return the lines to print. Even ``--all-keys`` drops no other object."""
         noted = await self._droppable()
         state, kept = await self._plan(noted)
         not_found = await self._not_found(noted, [*state.note.objects, *kept])
@@ -75,7 +75,7 @@ class ScenarioDrop:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def note_remainder(self) -> None:
-        """Call this after the notes of the dropped tables were deleted."""
+        """Note the owned objects that the drop has left. Call this after the old notes were deleted."""
         if self._remainder != CreatedNote():
             await self._inventory.write(self._remainder)
 
@@ -98,6 +98,9 @@ class ScenarioDrop:
         note, kept = await self._inventory.checked_objects(state)
         if note.lacks_objects and (note.is_ready or state.ours):
             kept = await unlisted_objects(self._own, self._inventory.scenario) | kept
+        of_before_run = [each for each in kept if kept[each] is Reason.BEFORE_RUN]
+        views = await self._own.dependent_views(of_before_run, state.ours, note.objects)
+        note = replace(note, objects=(*note.objects, *views))  # like an index, such a view has no data of its own
         tables = (await self._own.identities(list(note.tables))).values() if kept else ()
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in note.objects
@@ -122,7 +125,7 @@ class ScenarioDrop:
         return CreatedNote(tables, tuple(await own.proven_objects(state.note.objects))), kept
 
     async def _drop_after_steps(self, state: Ownership, say: Callable[[str], None]) -> None:
-        """``before_drop`` may have given one of the scenario's names to a table of the user, so look again."""
+        """Drop what is still the scenario's after ``before_drop``, which may have renamed tables."""
         own, lasting = self._own, self._own.lasting_identity
         present = await own.identities(state.ours)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
@@ -131,11 +134,12 @@ class ScenarioDrop:
         )
 
     def _checks_before_drop(self, state: Ownership) -> bool:
-        """Only a complete list of the scenario's objects can tell which statements of ``before_drop`` do harm."""
+        """Whether the statements of ``before_drop`` can be checked, which needs a list of all owned objects."""
         return self._own.has_objects and self._inventory.workload.needs_load and not state.note.lacks_objects
 
     def _calls_before_drop(self, state: Ownership) -> bool:
-        """An unchecked function is called only after a complete schema. Otherwise it may name objects of the user."""
+        """Whether to call ``before_drop``. After an incomplete schema, its statements may name the user's objects, so
+        it is then called only if they can be checked."""
         if not self._has_before_drop:
             return False
         leaves_no_note = not (self._inventory.names or self._inventory.workload.needs_load)

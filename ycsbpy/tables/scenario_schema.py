@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.own_tables import Purpose
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.scenario.model_identity import identity_of
-from ycsbpy.scenario.source_texts import checksum_of
+from ycsbpy.scenario.source_texts import checksum_of, texts_of
 from ycsbpy.tables.created_note import Stage
 from ycsbpy.tables.kept_note import Reason
 from ycsbpy.tables.ownership import guarded
@@ -33,7 +33,7 @@ __all__ = ["altering", "changed_functions", "create_tables", "wait_until_created
 _WAIT_S, _PAUSE_S = 120.0, 0.1
 """How long a part of a load waits for the first part's schema, and how often it looks."""
 _RESTART_S = 5.0
-_ADVICE_TO_REPLACE = "; if it is only what an earlier version of ycsbpy has loaded, load -p dropdata=true replaces it"
+_ADVICE_TO_REPLACE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
 _ADVICE_TO_INSIST = "; --ignore-manifest sends it all the same"
 
 
@@ -54,6 +54,7 @@ async def create_tables(
     call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, note=note, ours=()), kept, say)
     async with call.running():
         await schema()
+        await call.check_load_steps()
     if call.missing:
         raise RunError(
             f"tables= names {inventory.names_text(call.missing)}, which the scenario's schema does not create; "
@@ -91,7 +92,7 @@ def changed_functions(note: CreatedNote, config: LoadConfig) -> list[str]:
 
 
 def _checksums(config: LoadConfig) -> dict[str, str]:
-    """A shipped model has none, because a new release may reword it."""
+    """The checksums of ``schema`` and ``after_load``. A shipped model has none, because a release may reword it."""
     if identity_of(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
@@ -133,6 +134,12 @@ class _GuardedCall:
             await self._note_failure(error)
             raise
         await asyncio.shield(self._note_result(has_failed=False))
+
+    async def check_load_steps(self) -> None:
+        """Refuse load steps that write to a user's table which the schema has tried to create. Without a list of the
+        owned objects, that table may come from an earlier load, so the warning has to do."""
+        if self._rights.mistaken and self._inventory.keeps_notes and not self._note.lacks_objects:
+            await self._guard.check_load_steps(texts_of(self._inventory.scenario._load_steps.values()))  # noqa: SLF001
 
     async def _prepare_for_kill(self) -> None:
         """Store identities that survive a rebuild by the function, in case the command cannot note the new ones."""

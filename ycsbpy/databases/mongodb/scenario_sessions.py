@@ -27,6 +27,7 @@ from ycsbpy.databases.mongodb.merged_inserts import MergedInserts
 from ycsbpy.databases.mongodb.scenario_commands import Command, Effect, command_of, error_in_answer, error_of
 from ycsbpy.databases.mongodb.sessions import failure, refusal
 from ycsbpy.drivers.access import refusal as access_refusal
+from ycsbpy.drivers.own_tables import GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -122,6 +123,8 @@ class _MongoSession(Session):
         command = command_of(words)
         if self._sessions.only_reads and command.effect is Effect.WRITES:
             raise UsageError(CANNOT_WRITE)
+        if command.name == "renameCollection":
+            _check_rename(command.document, self._sessions.database.name)
         if self._merged is None:
             return self._perform(command)
         caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
@@ -387,3 +390,16 @@ def _ids_of(insert: Command) -> list[object]:
         return [document["_id"] for document in insert.document["documents"]]
     except (KeyError, TypeError):
         return []
+
+
+def _check_rename(rename: Document, database: str) -> None:
+    """Refuse a move from another database into ``tables=``. The collection would get a new UUID, and so look like one
+    that the scenario has created."""
+    guard = GUARD.get()
+    if guard is None or guard.rights.is_trusted or str(rename["renameCollection"]).startswith(f"{database}."):
+        return
+    if rename.get("to") in [f"{database}.{name}" for name in guard.rights.names]:
+        raise ScriptRefusedError(
+            "renameCollection would move a collection from another database into tables=, where a drop would delete "
+            "it; copy it with $out instead"
+        )

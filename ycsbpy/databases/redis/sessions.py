@@ -18,8 +18,10 @@ from ycsbpy._native.channels import command_word, packed_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import Lane, failure_of
+from ycsbpy.databases.redis.renames import RenameCheck
 from ycsbpy.databases.redis.router import refusal, slot_of
 from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
+from ycsbpy.drivers.own_tables import GUARD
 from ycsbpy.drivers.places import PLACED_CALLS
 from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
@@ -98,6 +100,7 @@ class RedisSessions(Sessions):
         """With ``redis.pool_size``: those that no operation uses."""
         self._unmeasured_lane = Lane(router, max(self.seconds, UNMEASURED_S))
         self.only_reads = False
+        self.rename_check: RenameCheck | None = None
 
     def session(self) -> RedisSession:
         if self.free_lanes:
@@ -116,6 +119,8 @@ class RedisSessions(Sessions):
         other = self.counted_as(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.lanes, other.free_lanes = [self._unmeasured_lane], []
+        if (guard := GUARD.get()) is not None and not guard.rights.is_trusted:
+            other.rename_check = RenameCheck(guard.rights)
         return other
 
     async def connect(self, clients: int) -> None:
@@ -140,6 +145,8 @@ class RedisSessions(Sessions):
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):
             self.known_marks[words[0]] = command
+        elif self.rename_check is not None:
+            self.rename_check.check(info, words)
         elif (
             len(self.known) < _MOST_KNOWN
             and command.counts.count >= PLACED_CALLS  # other lines may send it too

@@ -209,3 +209,24 @@ def test_a_renamed_collection_stays_the_users(server, table, has_load):
     with pytest.raises(UsageError):
         ycsbpy.drop(scenario, database=server.database, properties={**server.properties, "table": table})
     assert answer_of(server, lambda db: db.command({"count": table}))["n"] == 1
+
+
+@on(MongoDB)
+def test_a_collection_of_another_database_is_not_moved_into_our_name(server, table):
+    database = answer_of(server, lambda db: db.command({"dbStats": 1}))["db"]
+    rename = {"renameCollection": f"other.{table}", "to": f"{database}.{table}", "$db": "admin"}
+    with pytest.raises(UsageError, match="another database"):
+        load(server, scenario_of(rename, tables=[table], record={"ping": 1}), table=table)
+
+
+@on(Redis)
+def test_only_a_key_that_the_function_has_written_is_renamed_into_our_prefix(server, table):
+    def load_with(*pipeline):
+        load(server, scenario_of(list(pipeline), tables=[f"{table}:"], record=[["PING"]]), table=table)
+
+    users, temporary, ours = f"{table}_app", f"{table}_new", f"{table}:1"
+    server.cli("SET", users, 7)
+    with pytest.raises(UsageError, match="COPY"):
+        load_with(["EXISTS", users], ["RENAME", users, temporary], ["RENAME", temporary, ours])
+    load_with(["SET", temporary, 1], ["RENAME", temporary, ours], ["COPY", users, ours, "REPLACE"])
+    assert server.cli("GET", users) == server.cli("GET", ours) == "7"

@@ -1,5 +1,6 @@
 """A scenario owns only what its load has newly created, and a drop says what it deletes and what it keeps."""
 
+import contextlib
 import json
 
 import pytest
@@ -79,10 +80,12 @@ def test_a_rename_changes_no_owner(app):
 
 @on(PostgreSQL)
 def test_before_drop_may_remove_what_before_run_has_created(app):
-    view = {"before_run": ["CREATE VIEW recent AS SELECT * FROM item"], "before_drop": ["DROP VIEW recent"]}
+    view = {"before_run": ["CREATE MATERIALIZED VIEW recent AS SELECT * FROM item"]}
     load(app, scenario := scenario_of(ITEM, tables=["item"], **view))
     run(app, scenario)
-    assert not kept(app.drop(scenario))
+    with pytest.raises(UsageError, match="before_drop"):
+        app.drop(scenario)
+    assert not kept(app.drop(scenario_of(ITEM, tables=["item"], before_drop=["DROP MATERIALIZED VIEW recent"], **view)))
     assert app.sql("SELECT * FROM ycsbpy_notes") == ""
 
 
@@ -224,4 +227,65 @@ def test_a_sweep_works_without_named_tables(app, tmp_path):
     run(app, scenario)
     assert seen[4:] == ["2", "2", "2"]
     app.drop(scenario)
+    assert app.tables() == {"orders"}
+
+
+@on_both
+def test_a_table_that_the_schema_tries_to_create_may_be_read_but_not_loaded(app):
+    create = "CREATE TABLE IF NOT EXISTS orders (id int)"
+    with pytest.raises(UsageError, match=r"load step.*orders"):
+        load(app, scenario_of(ITEM, create, record="UPDATE orders SET id = 0"))
+    copy = "UPDATE item SET id = (SELECT MAX(id) FROM orders)"
+    load(app, scenario_of(ITEM, create, RECORD, copy, record=copy))
+    assert app.sql("SELECT id FROM orders") == app.sql("SELECT id FROM item") == "7"
+
+
+@on(MariaDB)
+def test_an_ignored_error_of_create_table_allows_no_write(app):
+    scenario = scenario_of(ITEM)
+
+    @scenario.schema
+    async def create_if_absent(db):
+        with contextlib.suppress(Exception):
+            await db.sql("CREATE TABLE orders (id int)")
+        await db.sql("UPDATE orders SET id = 0")
+
+    with pytest.raises(UsageError, match="orders"):
+        load(app, scenario)
+    assert app.sql("SELECT id FROM orders") == "7"
+
+
+@on(PostgreSQL)
+def test_only_the_views_of_before_run_that_need_our_table_go_with_it(app, tmp_path):
+    sources = {"recent": "item", "newest": "recent", "paid": "orders"}
+    views = [f"CREATE OR REPLACE VIEW {view} AS SELECT * FROM {source}" for view, source in sources.items()]
+    sweep(app, scenario_of(ITEM, tables=["item"], before_run=views), tmp_path, {"recordcount": [1, 2]})
+    assert app.tables() == {"orders", "paid"}
+
+
+@on_both
+def test_a_table_of_the_user_does_not_become_our_partition(app):
+    create, move = f"{ITEM} PARTITION BY RANGE (id)", "ALTER TABLE item ATTACH PARTITION orders DEFAULT"
+    if app.is_mysql:
+        create += " (PARTITION p VALUES LESS THAN (9))"
+        move = "ALTER TABLE item EXCHANGE PARTITION p WITH TABLE orders"
+    load(app, scenario := scenario_of(create, before_run=[move]))
+    with pytest.raises(UsageError, match="orders"):
+        run(app, scenario)
+    app.drop(scenario)
+    assert app.sql("SELECT id FROM orders") == "7"
+
+
+@on(MariaDB)
+def test_without_the_privilege_process_a_load_calls_no_procedure_that_renames(app):
+    account = f"{app.name}@'127.0.0.1'"
+    app.sql(f"CREATE USER {account}; GRANT ALL ON {app.name}.* TO {account}")
+    bodies = {"take": "RENAME TABLE orders TO item", "migrate": "CALL take()", "build": ITEM}
+    app.sql("; ".join(f"CREATE DEFINER = {account} PROCEDURE {name}() {body}" for name, body in bodies.items()))
+    app.properties["mysql.user"] = app.name
+    with pytest.raises(UsageError, match="PROCESS"):
+        load(app, scenario_of("CALL migrate()", tables=["item"]))
+    load(app, scenario := scenario_of("CALL build()", tables=["item"]))
+    app.drop(scenario)
+    app.sql(f"DROP USER {account}")
     assert app.tables() == {"orders"}

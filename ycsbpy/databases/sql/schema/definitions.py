@@ -1,4 +1,4 @@
-"""Finds the objects that the statements in a scenario's source code name, for the notes of earlier releases."""
+"""Finds the statements in a scenario's source code, and the objects that they name, without sending them."""
 
 from __future__ import annotations
 
@@ -14,29 +14,33 @@ from ycsbpy.drivers.own_tables import COMPUTED, Definitions
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ycsbpy.databases.sql.schema.actions import Action
-    from ycsbpy.databases.sql.schema.objects import Objects
+    from ycsbpy.databases.sql.schema.objects import Objects, SessionState
+    from ycsbpy.databases.sql.schema.script_reader import Statement
+    from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.own_tables import DatabaseObject
 
-__all__ = ["find_definitions"]
+__all__ = ["find_definitions", "statements_in"]
 
 _FORMAT_FIELD = re.compile(r"\{\w*\}|%[sd]")
 
 
-async def find_definitions(texts: Sequence[str], objects: Objects) -> Definitions:
-    """Most of the ``texts`` are no statements. A name that is wholly computed may be any of those."""
-    syntax, state = objects.dialect.syntax, await objects.session_state()
-    actions: list[Action] = []
-    schemas = set(state.path)
+def statements_in(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[Statement]:
+    """Read texts from source code as SQL. A text that is not SQL becomes a statement without actions."""
     for template in texts:
         text = _FORMAT_FIELD.sub(COMPUTED, template)
-        reader = ScriptReader(syntax, state, {})
         with suppress(UsageError):  # such as a quote without an end
-            for statement in map(reader.read, split_script(text, syntax) or [Step(text, 1)]):
-                actions += statement.actions
-                schemas.update(statement.path or ())
+            yield from map(ScriptReader(syntax, state, {}).read, split_script(text, syntax) or [Step(text, 1)])
+
+
+async def find_definitions(texts: Sequence[str], objects: Objects) -> Definitions:
+    """Find the existing objects that the ``texts`` create or rename. A computed name may be any of the texts."""
+    state = await objects.session_state()
+    statements = list(statements_in(texts, objects.dialect.syntax, state))
+    actions = [action for each in statements for action in each.actions]
+    schemas = {*state.path, *(schema for each in statements for schema in each.path or ())}
     creations = [each for each in actions if each.verb in CREATING]
     new_names = _new_names(actions)
     if not (named := [*creations, *new_names]):

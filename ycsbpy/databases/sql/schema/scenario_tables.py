@@ -93,6 +93,21 @@ class SqlTables(OwnTables):
         parts.append(("schema", wanted.schema, found.schema or wanted.schema))
         return family == family_of(wanted.kind) and all(not name or is_same(of, name, its) for of, name, its in parts)
 
+    async def dependent_views(
+        self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
+    ) -> list[DatabaseObject]:
+        views = [each for each in candidates if each.kind == "view"]
+        if not views:
+            return []
+        doomed = [each for each in objects if each.kind not in SHARED_KINDS]
+        doomed += (await self._objects.tables(names)).values()
+        blockers = set(await self._objects.dependents(doomed))
+        for view in views:
+            if blockers.difference(await self._objects.dependents([*doomed, view])):  # the view was a blocker
+                others = [each for each in views if each != view]
+                return [view, *await self.dependent_views(others, (), [*doomed, view])]
+        return []
+
     async def definitions_in(self, texts: Sequence[str]) -> Definitions:
         return await find_definitions(texts, self._objects)
 
@@ -124,7 +139,8 @@ class SqlTables(OwnTables):
         if at_once and (dependents := await self._objects.dependents(unshared)):
             texts = printable(", ".join(each.text for each in dependents), 400)
             raise UsageError(
-                f"nothing is dropped, because others need what this scenario has created: {texts}; remove that first"
+                f"nothing is dropped, because others need what this scenario has created: {texts}; drop or detach "
+                "that first, by hand or in a function with before_drop"
             )
         await self._objects.drop(doomed, at_once=at_once)
 

@@ -8,15 +8,18 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import Action, Verb, unquoted
+from ycsbpy.databases.sql.schema.actions import Action, Verb, actions_of, unquoted
+from ycsbpy.databases.sql.schema.definitions import statements_in
 from ycsbpy.databases.sql.schema.ledger import Ledger, Mention, Owner, mentions_of
 from ycsbpy.databases.sql.schema.objects import key_of, name_parts
 from ycsbpy.databases.sql.schema.script_reader import CREATING, REMOVING, ScriptReader
 from ycsbpy.databases.sql.statements.scripts import tokens_of
-from ycsbpy.drivers.own_tables import Guard, Holdings, Purpose, ScriptRefusedError
+from ycsbpy.drivers.own_tables import COMPUTED, Guard, Holdings, Purpose, ScriptRefusedError
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -74,16 +77,27 @@ class ScriptGuard(Guard):
         found = await self._ledger.look_up([each for each in mentions if self._needs_look(each, is_script=is_script)])
         if purpose is Purpose.BEFORE_DROP:
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
+        for statement in statements:
+            if reason := await self._mixes_owners(statement) or await self._hidden_rename(statement):
+                raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
         if purpose is Purpose.BEFORE_RUN and not is_script:
             return statements
-        self._note_mistaken_tables(mentions, found)
+        await self._note_mistaken_tables(mentions, found)
         for statement in statements:
-            reason = await self._harm(statement, found, is_strict=is_strict) or await self._mistaken_write(statement)
-            if reason:
-                advice = "take that statement out, or drop the object yourself if nobody needs it" + self.rights.advice
-                raise _refusal(statement, f"{reason}; {advice}", is_script=is_script)
+            if reason := await self._harm(statement, found, is_strict=is_strict):
+                reason += "; take that statement out, or drop the object yourself if nobody needs it"
+            if reason := reason or await self._mistaken_write(self._writes_of(statement)):
+                raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
         await self._note_planned(mentions)
         return [each for each in statements if not self._skip_replication(each)]
+
+    async def check_load_steps(self, texts: Sequence[str]) -> None:
+        statements = statements_in(texts, self._objects.dialect.syntax, self._state)
+        writes = [mention for each in statements for mention in self._writes_of(each)]
+        if any(each.action.name == COMPUTED for each in writes):
+            writes += [Mention(Action(Verb.WRITES, "table", text), self._state.path) for text in texts if text]
+        if reason := await self._mistaken_write(writes):
+            raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _open_ledger(self) -> None:
         rights, objects = self.rights, self._objects
@@ -116,30 +130,72 @@ class ScriptGuard(Guard):
             self.rights.say(f"skipped the setting {setting.upper()}, which would disturb replication")
         return True
 
-    def _note_mistaken_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
-        for mention in mentions:
-            if mention.action.verb is Verb.MAY_CREATE and mention.action.family == "table":
-                tables = self._ledger.targets(mention._replace(path=mention.path and mention.path[:1]), found)
-                for table in tables:
-                    if not self._ledger.may_change(table) and table.reference not in self.rights.mistaken:
-                        self.rights.mistaken.add(table.reference)
-                        self.rights.say(f"warning: {printable(str(table))} exists already, and is not this scenario's")
-
-    async def _mistaken_write(self, statement: Statement) -> str:
-        """How a statement writes to a user's table that the scenario takes for its own; empty if it does not."""
-        if self.rights.is_trusted or not self.rights.mistaken:
+    async def _mixes_owners(self, statement: Statement) -> str:
+        """Why an ``ATTACH`` or ``EXCHANGE PARTITION`` is refused; empty for any other statement."""
+        tables = mentions_of(statement, (Verb.WRITES, Verb.CHANGES))
+        if self.rights.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
             return ""
-        mentions = mentions_of(statement, (Verb.WRITES, Verb.DELETES))
-        if statement.verb in ("with", "update"):  # the written table can be anywhere in these
-            words = {unquoted(token) for token in tokens_of(statement.step.text, self._objects.dialect.syntax)}
-            words |= {word.lower() for word in words}
-            if words & {"insert", "update", "merge"}:
-                mentions += [Mention(Action(Verb.WRITES, "table", word), None) for word in words if word]
+        found = await self._ledger.look_up(tables)
+        owners = {self._ledger.owner_of(table): table for each in tables for table in self._ledger.targets(each, found)}
+        if Owner.USER in owners and Owner.SCENARIO in owners:
+            source, target = owners[Owner.USER], owners[Owner.SCENARIO]
+            return f"moves your rows from {source} into {target}, where a drop would delete them; copy the rows instead"
+        return ""
+
+    async def _hidden_rename(self, statement: Statement) -> str:
+        """Why a ``CALL`` is refused; empty if it is not. Without serial numbers, a table that the procedure has renamed
+        looks like a new table of the scenario."""
+        rights, objects = self.rights, self._objects
+        may_claim = rights.purpose.is_of_load or not set(rights.names) <= set(rights.tables)
+        if statement.verb != "call" or rights.foreign_serials or rights.is_trusted or not may_claim:
+            return ""
+        names, seen = {unquoted(each) for each in tokens_of(statement.step.text, objects.dialect.syntax)}, {""}
+        while new_names := names - seen:  # a procedure can call others
+            seen |= new_names
+            for routine in await objects.find({"function"}, new_names, [self._state.database]):
+                tokens = tokens_of(await objects.body_of(routine), objects.dialect.syntax)
+                if "rename" in map(str.lower, tokens) and routine.name.lower() not in self._routines:
+                    return f"calls {routine}, which has a RENAME; ycsbpy needs the privilege PROCESS to follow that"
+                names.update(map(unquoted, tokens))
+        return ""
+
+    async def _note_mistaken_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
+        """Remember the user's tables that the scenario tries to create, with ``IF NOT EXISTS`` or in a ``try``."""
+        ledger, refused = self._ledger, self._refused_creations
+        found = [*found, *await ledger.look_up(refused)]
+        for mention in (*refused, *(each for each in mentions if each.action.verb is Verb.MAY_CREATE)):
+            if mention.action.family != "table":
+                continue
+            for table in ledger.targets(mention._replace(path=mention.path and mention.path[:1]), found):
+                if not ledger.may_change(table) and table.reference not in self.rights.mistaken:
+                    self.rights.mistaken.add(table.reference)
+                    self.rights.say(f"warning: {printable(str(table))} exists already, and is not this scenario's")
+
+    def _writes_of(self, statement: Statement) -> list[Mention]:
+        """The tables whose rows a statement may change."""
+        actions = [each for each in statement.actions if each.verb in (Verb.WRITES, *REMOVING)]
+        if statement.verb in ("with", "update"):
+            tokens = tokens_of(statement.step.text, self._objects.dialect.syntax)
+            for start, word in enumerate(map(str.lower, tokens)):
+                if word in ("insert", "update", "merge"):
+                    actions += actions_of(tokens[start:], is_mysql=self._is_mysql)
+                if word == "update" and self._is_mysql:  # MySQL can update each table of a join
+                    joined = takewhile(lambda token: token.lower() != "set", tokens[start:])
+                    actions += [Action(Verb.WRITES, "table", unquoted(token)) for token in joined]
+        return [Mention(action, statement.path) for action in actions if action.name]
+
+    async def _mistaken_write(self, writes: Sequence[Mention]) -> str:
+        """Why a write to a table of ``Rights.mistaken`` is refused; empty if there is no such write."""
+        if self.rights.is_trusted:
+            return ""
         references = " ".join(self.rights.mistaken).lower()
-        mentions = [each for each in mentions if each.action.name.lower() in references]  # this saves most queries
-        for table in await self._ledger.look_up(mentions):
-            if table.reference in self.rights.mistaken and any(self._ledger.may_mean(each, table) for each in mentions):
-                return f"may write to {table}, {_NOT_OURS}, although the scenario tries to create it"
+        writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
+        for table in await self._ledger.look_up(writes):
+            if table.reference in self.rights.mistaken and any(self._ledger.may_mean(each, table) for each in writes):
+                return (
+                    f"writes to {table}, which existed before the scenario tried to create it; use another name or "
+                    "database, or remove the CREATE TABLE if you mean to write to your table"
+                )
         return ""
 
     async def _note_planned(self, mentions: Sequence[Mention]) -> None:
@@ -295,7 +351,8 @@ class ScriptGuard(Guard):
         return Holdings(list(tables), [*owned, *new], kept)
 
     def _is_claimable(self, table: DatabaseObject, *, has_failed: bool) -> bool:
-        """Code can create a table of ``tables=`` without naming it. So it counts unless there is a sign against it."""
+        """Whether a table of ``tables=`` is the scenario's. SQL code can create a table without naming it, so a table
+        of unknown origin counts unless there is evidence against that."""
         ledger = self._ledger
         if self._may_be_swapped(table):
             return False

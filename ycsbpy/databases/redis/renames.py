@@ -1,0 +1,36 @@
+"""Keeps a scenario's set-up from renaming a user's key into a prefix of ``tables=``, where a drop would delete it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.channels import command_word
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.own_tables import ScriptRefusedError
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.redis.scenario_commands import CommandInfo, Words
+    from ycsbpy.drivers.own_tables import Rights
+
+__all__ = ["RenameCheck"]
+
+
+class RenameCheck:
+    """Checks the commands of one function. The function may build a key under a temporary name and then rename it."""
+
+    def __init__(self, rights: Rights) -> None:
+        self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.names)
+        self._written: set[bytes | None] = set()
+
+    def check(self, info: CommandInfo, words: Words) -> None:
+        if info.name in ("COPY", "RENAME", "RENAMENX") and len(words) > 2:
+            source, target = map(command_word, words[1:3])
+            if info.name == "COPY" or source in self._written or source.startswith(self._prefixes):
+                self._written.add(target)
+            elif target.startswith(self._prefixes):
+                raise ScriptRefusedError(
+                    f"{info.name} would move your key {printable(source.decode(errors='replace'))} into a prefix of "
+                    "tables=, where a drop would delete it; use COPY instead"
+                )
+        elif not info.only_reads:
+            self._written.add(info.key_of(words))
