@@ -15,23 +15,23 @@ class Killed(Exception):  # noqa: N818  stands for a signal
 class AppDatabase:
     """A new database on a shared SQL server. The other kits take it for a server."""
 
-    def __init__(self, server):
-        self._server, self.database, self.name = server, server.database, f"app_{uuid.uuid4().hex[:12]}"
+    def __init__(self, server, name=""):
+        self.server, self.database, self.name = server, server.database, name or f"app_{uuid.uuid4().hex[:12]}"
         self.is_mysql = self.database == "mysql"
         self.properties = {**server.properties, f"{self.database}.db": self.name}
         self._was_killed = False
 
     def __enter__(self):
-        self._server.sql(f"CREATE DATABASE {self.name}")
+        self.server.sql(f"CREATE DATABASE {self.name}")
         return self
 
     def __exit__(self, *_):
-        self._server.sql(f"DROP DATABASE {self.name}" + " (FORCE)" * (not self.is_mysql))
+        self.server.sql(f"DROP DATABASE {self.name}" + " (FORCE)" * (not self.is_mysql))
 
     def sql(self, statements):
         if self.is_mysql:
-            return self._server.sql(f"USE {self.name}; {statements}")
-        place = f"host=127.0.0.1 port={self._server.port} user=root dbname={self.name} sslmode=disable"
+            return self.server.sql(f"USE {self.name}; {statements}")
+        place = f"host=127.0.0.1 port={self.server.port} user=root dbname={self.name} sslmode=disable"
         return output_of("psql", place, "--no-psqlrc", "--quiet", "--no-align", "-t", "-c", statements).strip()
 
     def tables(self):
@@ -64,7 +64,7 @@ class AppDatabase:
 
 def scenario_of(*schema, tables=(), operation="SELECT 1", record="SELECT 1", **functions):
     """``functions`` has the statements of ``after_load``, ``before_run`` and ``before_drop``. A statement is SQL, a
-    command for MongoDB, or a function to call. Without a ``schema``, the scenario has no load."""
+    command or pipeline, or a function to call. Without a ``schema``, the scenario has no load."""
     scenario = ycsbpy.Scenario("app", tables=list(tables), **({"recordcount": 2} if schema else {}))
 
     def sending(statements):

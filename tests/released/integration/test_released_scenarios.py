@@ -3,36 +3,29 @@
 import json
 import re
 import subprocess
-import uuid
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from urllib.parse import urlsplit
 
 import pytest
 from click.testing import CliRunner
+from ownershipkit import AppDatabase
 from processes import until
 from releases import give_tpcb_new_parameters, unpacked
-from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, output_of
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 from slow_proxy import Proxy
 
 from ycsbpy import read_document
 from ycsbpy.cli.app import app
-from ycsbpy.cluster.ports import is_free
 
 on_sql = pytest.mark.parametrize("kind", [PostgreSQL, MariaDB], ids=lambda kind: kind.name)
 
 
-class SqlDatabase:
-    """A database of its own on a shared server, because the tables of the models have fixed names."""
+class RestoredDatabase(AppDatabase):
+    """A database with the dump of a release."""
 
-    def __init__(self, server, name):
-        self.server, self.name = server, name
-        self.address = f"{server.database} -p {server.database}.port={server.port} -p {server.database}.db={name}"
-
-    def sql(self, statements):
-        if self.server.database == "mysql":
-            return self.server.sql(f"USE {self.name}; {statements}")
-        place = f"host=127.0.0.1 port={self.server.port} user=root dbname={self.name} sslmode=disable"
-        return output_of("psql", place, "--no-psqlrc", "--quiet", "--no-align", "-t", "-c", statements).strip()
+    @property
+    def address(self):
+        return " ".join([self.database, *(f"-p {name}={value}" for name, value in self.properties.items())])
 
     def restore(self, dump):
         """A restore gives the objects new numbers, so their identities in the notes are replaced."""
@@ -85,9 +78,7 @@ def restored(shared_servers, kind, files, monkeypatch):
     server = shared_servers.of(kind)
 
     def restore(name, folder=files, database_name=""):
-        database = SqlDatabase(server, database_name or f"released_{uuid.uuid4().hex}")
-        server.sql(f"CREATE DATABASE {database.name}")
-        cleanup.callback(server.sql, f"DROP DATABASE {database.name}")
+        database = cleanup.enter_context(RestoredDatabase(server, database_name))
         database.restore((folder / f"{server.name}.{name}.dump").read_text())
         return database
 
@@ -219,13 +210,24 @@ def test_a_load_that_0_6_has_left_in_its_second_table_is_resumed(restored, files
     database.assert_is_empty()
 
 
+def proxy_on(port, server):
+    """A proxy on a fixed port. Binding the port is the lock, so this waits while another test or test run has it."""
+    proxies = []
+
+    def bind():
+        with suppress(OSError):
+            proxies.append(Proxy(server.port, own_port=port))
+        return proxies
+
+    assert until(lambda: proxies or bind(), 120), f"port {port} stays in use"
+    return proxies[0]
+
+
 def continue_sweep(database, folder):
     """The address is among the settings of a sweep, so a proxy listens on the port that the release had."""
     first = (folder / "threadcount=1.1.json").read_bytes()
     _, url, *flags = json.loads(first)["environment"]["arguments"]
-    port = urlsplit(url).port
-    assert until(lambda: is_free("127.0.0.1", port), 120)
-    with Proxy(database.server.port, own_port=port):
+    with proxy_on(urlsplit(url).port, database.server):
         output = command(url, f"sweep {' '.join(flags[: flags.index('--out')])} --out {folder}")
     assert (folder / "threadcount=1.1.json").read_bytes() == first
     return output
