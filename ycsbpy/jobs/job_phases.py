@@ -58,6 +58,7 @@ async def run_phases(
     files."""
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
+    measured = replace(measured, begins_empty=running.begins_empty)
     seed_values(job, workload)
     if problem := equal_values(job, driver):
         running.problems.append(problem)

@@ -49,6 +49,8 @@ class RunningJob:
     phases: list[Summary] = field(default_factory=list)
     ran: bool = False
     """Whether the measured phase has run."""
+    begins_empty: bool = False
+    """As ``PhasePlan.begins_empty``."""
     keeper: ProgressKeeper | None = None
     """Follows the records of a load, if its table stays."""
     cluster: dict[str, str] = field(default_factory=dict)

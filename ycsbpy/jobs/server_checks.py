@@ -24,7 +24,7 @@ from ycsbpy.tables.description import Description
 from ycsbpy.tables.extent import on_remaining
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.tables.load_parts import Part
-from ycsbpy.tables.loaded_records import check_records
+from ycsbpy.tables.loaded_records import check_records, lacks_all_records
 from ycsbpy.tables.users import User, check_not_dropped, check_not_used
 from ycsbpy.tables.which_life import life_of, open_table
 from ycsbpy.workload.core import CoreWorkload, on_records, records_of
@@ -173,6 +173,8 @@ async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver,
         wanted = Part.of(job.config)
         records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
         await check_records(job, running.report, driver, table, records)
+        if table is not None and table.description is None:
+            running.begins_empty = await lacks_all_records(job, driver, records)
     return workload
 
 

@@ -84,6 +84,8 @@ class PhasePlan:
     """Those of a scenario's load. ``count`` is the sum of their records, and no block is larger than ``batch``."""
     stops_if_empty: bool = False
     """With ``finds_all``: whether the phase ends early if no operation finds its record."""
+    begins_empty: bool = False
+    """Whether the records were missing before the run, so that it can find only those that it inserts."""
 
     def summary(self, counts: PhaseCounts) -> Summary:
         """The summary of a phase that has followed this plan."""

@@ -15,7 +15,7 @@ from ycsbpy.runner.mistake_watch import MistakeWatch
 from ycsbpy.runner.run_problems import (
     ENOUGH_FAILURES,
     failed_operations,
-    misses_without_a_hit,
+    misses_of_empty_table,
     missing_records,
     suspected_mistakes,
 )
@@ -109,7 +109,7 @@ class Watch:
 
     def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, is_late: bool) -> bool:
         enough = max(in_flight, FEW_MISSES if is_late else ENOUGH)  # a hit may take longer than a miss
-        return misses_without_a_hit(by_kind) >= enough and missing_records(self._plan, by_kind) is not None
+        return misses_of_empty_table(self._plan, by_kind) >= enough and missing_records(self._plan, by_kind) is not None
 
     def _stop_once(self, reason: str) -> None:
         if not self._stop.reason:  # a second request would interrupt the operations in flight

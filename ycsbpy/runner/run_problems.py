@@ -53,7 +53,7 @@ __all__ = [
     "commonest_error",
     "cpu_advice",
     "failed_operations",
-    "misses_without_a_hit",
+    "misses_of_empty_table",
     "missing_records",
     "mistakes_of",
     "most_frequent",
@@ -177,7 +177,7 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
     on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
-    if misses_without_a_hit(by_kind):
+    if misses_of_empty_table(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
     else:
         reason = (
@@ -188,11 +188,11 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
     return make_problem(Kind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
-def misses_without_a_hit(by_kind: Mapping[str, Accounting]) -> int:
-    """The number of misses if no operation has found a record, and otherwise 0. Operations that never miss, such as
-    blind updates, prove nothing."""
+def misses_of_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
+    """The number of misses if the table seems to lack all records, and otherwise 0. Operations that never miss,
+    such as blind updates, prove nothing."""
     missing = sum((ended for ended in by_kind.values() if ended.not_found), Accounting())
-    return 0 if missing.ok else missing.not_found
+    return missing.not_found if plan.begins_empty or not missing.ok else 0
 
 
 def _nothing_found(summary: Summary) -> Problem | None:

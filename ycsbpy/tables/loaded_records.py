@@ -28,11 +28,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report, Work
 
-__all__ = ["check_finished", "check_records", "may_miss"]
+__all__ = ["check_finished", "check_records", "lacks_all_records", "may_miss"]
 
 
 _WITHIN_S = 5.0
 _FIRST_OF_REST = 256
+_SMALL_SAMPLE = 5
 
 
 def may_miss(job: Work, missing: float, count: int) -> bool:
@@ -59,6 +60,16 @@ async def check_records(
             scans = job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or deletes(job.workload):
                 await _check_sample(job, report, driver, records)
+
+
+async def lacks_all_records(job: Work, driver: Driver | SyncDriver, records: range) -> bool:
+    """Whether a run that inserts begins without its records. Its misses alone cannot show that, because it finds the
+    records that it has inserted itself."""
+    if job.finds_all and job.workload.appends_from:
+        with suppress(ClusterError, TimeoutError):
+            async with asyncio.timeout(_WITHIN_S):
+                return await missing_share(driver, job.workload, records, _SMALL_SAMPLE) == 1
+    return False
 
 
 async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:

@@ -202,3 +202,10 @@ def test_a_run_warns_if_the_schema_has_changed_since_the_load(server, table):
     assert ["schema_changed" in kinds_of(run(server, each, table=table)) for each in scenarios] == [False, True, True]
     load(server, scenarios[-1], table=table, dropdata=True)
     assert "schema_changed" not in kinds_of(run(server, scenarios[-1], table=table))
+
+
+@on(Redis)
+def test_a_run_that_finds_only_its_own_inserts_stops_early(server, table):
+    properties = {**server.properties, "table": table, "operationcount": 10**6, "target": 1000, "maxexecutiontime": 30}
+    summary = ycsbpy.run("workloadd", database=server.database, properties=properties)
+    assert summary.stopped_by == "missing records"

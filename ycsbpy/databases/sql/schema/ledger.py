@@ -13,7 +13,7 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.schema.actions import Verb, family_of
+from ycsbpy.databases.sql.schema.actions import Verb
 from ycsbpy.databases.sql.schema.objects import key_of
 from ycsbpy.drivers.own_tables import DatabaseObject
 
@@ -155,13 +155,4 @@ class Ledger:
         return [each for each in found if self.may_mean(mention, each)]
 
     def may_mean(self, mention: Mention, found: DatabaseObject) -> bool:
-        action, is_same = mention.action, self._objects.is_same_name
-        if action.name and not is_same(action.family, action.name, found.name):
-            return False
-        if family_of(found.kind) != action.family or (action.table and not is_same("table", action.table, found.table)):
-            return False
-        if action.schema and found.schema:
-            return is_same("schema", action.schema, found.schema)
-        if not found.schema or mention.path is None or not (action.name or action.table):
-            return True
-        return any(is_same("schema", schema, found.schema) for schema in mention.path)
+        return self._objects.may_mean(mention.action, found, mention.path)

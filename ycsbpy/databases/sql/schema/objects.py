@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
+    from ycsbpy.databases.sql.schema.actions import Action
     from ycsbpy.drivers.own_tables import DatabaseObject
 
 __all__ = [
@@ -91,6 +92,19 @@ class Objects(ABC):
 
     def is_same_name(self, family: str, first: str, second: str) -> bool:
         return first == second
+
+    def may_mean(self, action: Action, found: DatabaseObject, path: Sequence[str] | None = None) -> bool:
+        """Whether the name in an action may refer to this object. ``path`` is the search path, if it is known."""
+        is_same = self.is_same_name
+        if action.name and not is_same(action.family, action.name, found.name):
+            return False
+        if family_of(found.kind) != action.family or (action.table and not is_same("table", action.table, found.table)):
+            return False
+        if action.schema and found.schema:
+            return is_same("schema", action.schema, found.schema)
+        if not found.schema or path is None or not (action.name or action.table):
+            return True
+        return any(is_same("schema", schema, found.schema) for schema in path)
 
     @abstractmethod
     async def serials(self) -> set[str]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_table import KeyTable
-from ycsbpy.databases.sql.schema.actions import family_of
+from ycsbpy.databases.sql.schema.actions import Action, Verb, family_of
 from ycsbpy.databases.sql.schema.definitions import find_definitions
 from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, drop_text, in_groups
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
@@ -81,17 +81,9 @@ class SqlTables(OwnTables):
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         if not objects:
             return []
-        return [
-            found
-            for found in await self._objects.find_by_names(objects, await self.database_name())
-            if any(self._is_named_like(found, each) for each in objects)
-        ]
-
-    def _is_named_like(self, found: DatabaseObject, wanted: DatabaseObject) -> bool:
-        family, is_same = family_of(found.kind), self._objects.is_same_name
-        parts = [(family, wanted.name, found.name), ("table", wanted.table, found.table)]
-        parts.append(("schema", wanted.schema, found.schema or wanted.schema))
-        return family == family_of(wanted.kind) and all(not name or is_same(of, name, its) for of, name, its in parts)
+        names = [Action(Verb.CREATES, family_of(each.kind), each.name, each.schema, each.table) for each in objects]
+        found = await self._objects.find_by_names(objects, await self.database_name())
+        return [each for each in found if any(self._objects.may_mean(name, each) for name in names)]
 
     async def dependent_views(
         self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
