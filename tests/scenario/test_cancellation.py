@@ -63,3 +63,12 @@ def test_before_the_run():
 
     with pytest.raises(RunError, match=r"prepare has failed: test_cancellation.py:\d+: CancelledError"):
         ycsbpy.run(scenario, database="memory")
+
+
+def test_while_the_client_waits_for_its_next_operation():
+    async def answer(number):
+        if number == 3:
+            asyncio.current_task().cancel()
+        return OK
+
+    assert go(VirtualClock(), PhasePlan(Phase.RUN, 10, clients=1, target=10), answer).accounting.ok == 10

@@ -104,11 +104,18 @@ class _Clients(ClientLoop):
             with noticing_awaits() if self._phase.tallies else nullcontext() as client:  # only a scenario has tallies
                 if client is not None:
                     self._phase.scenario_clients.append(client)
-                await self.run(place)
-                while (task := asyncio.current_task()) in self._cancelled_by_others:  # which has ended the native loop
-                    self._cancelled_by_others.remove(task)
-                    await asyncio.sleep(0)
-                    await self.run(place)
+                task = asyncio.current_task()
+                while True:
+                    try:
+                        if task in self._cancelled_by_others:  # which has ended the native loop
+                            self._cancelled_by_others.remove(task)
+                            await asyncio.sleep(0)
+                        await self.run(place)
+                    except asyncio.CancelledError:  # between two operations
+                        if self._phase.stop.reason or not self._survives_cancellation():
+                            raise
+                    if task not in self._cancelled_by_others:
+                        break
         finally:
             if place is not None:
                 place.leave()
@@ -119,13 +126,18 @@ class _Clients(ClientLoop):
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
         """The result of a call that has raised an exception or was cancelled. The native loop calls this."""
-        if isinstance(error, asyncio.CancelledError):
-            task = asyncio.current_task()
-            if self._phase.stop.forced or self._is_aborted or task is None:
-                return abandoned(kind)
-            task.uncancel()
-            self._cancelled_by_others.add(task)
+        if isinstance(error, asyncio.CancelledError) and not self._survives_cancellation():
+            return abandoned(kind)
         return raised(kind, error)
+
+    def _survives_cancellation(self) -> bool:
+        """Let the current client go on, unless the runner itself has cancelled it. Returns whether it goes on."""
+        task = asyncio.current_task()
+        if self._phase.stop.forced or self._is_aborted or task is None:
+            return False
+        task.uncancel()
+        self._cancelled_by_others.add(task)
+        return True
 
     async def wait_for_all(self, tasks: list[asyncio.Task[None]]) -> None:
         """Wait for all tasks. A second stop may have cancelled some, also between two operations. If one raises (which
