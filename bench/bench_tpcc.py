@@ -1,6 +1,6 @@
 """Compares the throughput of the model ``tpcc`` with go-tpc's, and their hits in TiDB's plan cache.
 
-    YCSBPY_TIDB_SERVER=/path/to/tidb-server python bench/bench_tpcc.py     # about 20 minutes; go-tpc is in PATH
+    YCSBPY_TIDB_SERVER=/path/to/tidb-server python bench/bench_tpcc.py     # about 12 minutes; go-tpc is in PATH
 
 Both tools load their tables into one server, and then take turns. Both draw a warehouse for each transaction, use one
 process, and warm up. The server does the counting: the districts' order numbers give the new orders per minute, and
@@ -19,7 +19,7 @@ import sys
 import time
 from pathlib import Path
 from statistics import median
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
@@ -32,7 +32,11 @@ from tidb_cluster import SingleTiDB
 if TYPE_CHECKING:
     from servers import MariaDB, PostgreSQL
 
-SERVERS = {"tidb": SingleTiDB, "mariadb": DATABASES["mariadb"].kind, "postgresql": DATABASES["postgresql"].kind}
+SERVERS: dict[str, Any] = {
+    "tidb": SingleTiDB,
+    "mariadb": DATABASES["mariadb"].kind,
+    "postgresql": DATABASES["postgresql"].kind,
+}
 MOST_DIFFERENCE, LEAST_HIT_PERCENT = 0.05, 98
 WARM_UP_S = 4
 PLAN_CACHE = """SELECT SUM(plan_cache_hits), SUM(exec_count) FROM information_schema.statements_summary_history
@@ -121,7 +125,7 @@ def compare(name: str, options: argparse.Namespace) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=SERVERS, help="default: all")
-    for name, default in {"warehouses": 2, "threads": 4, "rounds": 7, "seconds": 15}.items():
+    for name, default in {"warehouses": 1, "threads": 4, "rounds": 7, "seconds": 8}.items():
         parser.add_argument(f"--{name}", type=int, default=default, help=f"default: {default}")
     options = parser.parse_args()
     print(*machine(), "", "| Figure | ycsbpy | go-tpc | ycsbpy ÷ go-tpc |", "| --- | --: | --: | --: |", sep="\n")
