@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from urllib.request import urlopen
 
 from processes import port_is_open, reserved_port, until
-from servers import UP_S, Etcd
+from servers import UP_S, Etcd, ProgramError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,7 +33,9 @@ class Member(Etcd):
         return port_is_open(self.address)
 
     def serves(self) -> bool:
-        return super().is_ready()
+        with contextlib.suppress(ProgramError):
+            return super().is_ready()
+        return False
 
     def is_leader(self) -> bool:
         return "\netcd_server_is_leader 1\n" in _metrics(self)

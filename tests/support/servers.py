@@ -347,7 +347,8 @@ class Etcd(Server):
             self.demand_passwords()
 
     def demand_passwords(self) -> None:
-        self.cli("user", "add", "root", "--new-user-password", PASSWORD)
+        if "root" not in self.cli("user", "list").split():
+            self.cli("user", "add", "root", "--new-user-password", PASSWORD)
         assert self.cli("auth", "enable") == "Authentication Enabled"
 
 
@@ -419,7 +420,7 @@ class MariaDB(Server):
 
     def sql(self, statements: str) -> str:
         login = ("--no-defaults", "--host=127.0.0.1", f"--port={self.port}", "--user=root", "--skip-ssl")
-        database = "CREATE DATABASE IF NOT EXISTS test; USE test;"
+        database = "CREATE DATABASE IF NOT EXISTS test; USE test;\n"
         return output_of("mariadb", *login, "--batch", "--skip-column-names", "-e", database + statements).strip()
 
     def is_ready(self) -> bool:

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from ownershipkit import AppDatabase
 from processes import until
 from releases import give_tpcb_new_parameters, unpacked
-from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, ProgramError, Redis
 from slow_proxy import Proxy
 
 from ycsbpy import read_document
@@ -185,7 +185,8 @@ def test_a_killed_load_in_steps_is_resumed(restored, later_files, name):
     database, shop = restored(name, later_files), later_files / "shop.py"
     assert "--resume" in command(database.address, f"run -P {shop} -p operationcount=5", 1)
     command(database.address, f"load -P {shop} --resume")
-    database.sql("INSERT INTO purchase VALUES (99, 99, 1)")  # the foreign key refuses this
+    with pytest.raises(ProgramError, match="foreign key"):
+        database.sql("INSERT INTO purchase VALUES (99, 99, 1)")
     run_verify_and_drop(database.address, shop, "8 customers have paid 360")
     database.assert_is_empty()
 

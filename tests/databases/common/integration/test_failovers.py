@@ -4,9 +4,8 @@ import signal
 
 import pytest
 from balancer import balancer
-from processes import until
 from serverkit import invoke, started
-from servers import MariaDB, PostgreSQL, Redis, RedisCluster
+from servers import MariaDB, PostgreSQL, Redis, RedisCluster, eventually
 from shared_servers import on
 
 from ycsbpy.report.document import read_document
@@ -36,7 +35,7 @@ def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, 
 
         def swap():
             old.cli("set", table, "last")
-            until(lambda: new.cli("get", table) == "last")
+            eventually(lambda: new.cli("get", table) == "last")
             new.cli("replicaof", "no", "one")
             new.cli("config", "resetstat")
             old.cli("replicaof", "127.0.0.1", new.port)
@@ -60,7 +59,7 @@ def set_read_only(server, is_on):
         value = "on" if is_on else "off"
         server.sql(f"ALTER SYSTEM SET default_transaction_read_only = {value}")
         server.sql("SELECT pg_reload_conf()")
-        assert until(lambda: server.sql("SHOW default_transaction_read_only") == value)
+        assert eventually(lambda: server.sql("SHOW default_transaction_read_only") == value)
 
 
 @both_paths
@@ -97,7 +96,7 @@ def test_the_node_of_a_cluster_that_drops_its_connections_is_named(server, table
         assert any(line.startswith("TOTAL") for line in run.stdout)
         server.cli("client", "kill", "type", "normal", port=port)
         server.cli("config", "resetstat", port=port)
-        assert until(lambda: "cmdstat_hgetall" in server.cli("info", "commandstats", port=port))
+        assert eventually(lambda: "cmdstat_hgetall" in server.cli("info", "commandstats", port=port))
         run.send_signal(signal.SIGINT)
         run.communicate()
     problems = {problem.title: problem.text for problem in read_document(str(path)).headlines}

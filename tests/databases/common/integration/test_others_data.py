@@ -96,7 +96,8 @@ class InSql:
         self.sql(f"INSERT INTO {table} (YCSB_KEY) VALUES ('{key}')")
 
     def has(self, table, key):
-        return self.sql(f"SELECT count(*) FROM {table} WHERE YCSB_KEY = '{key}'") == "1"
+        exists = self.sql(f"SELECT 1 FROM information_schema.tables WHERE table_name = '{table}'")
+        return bool(exists) and self.sql(f"SELECT count(*) FROM {table} WHERE YCSB_KEY = '{key}'") == "1"
 
 
 APPLICATIONS = {MariaDB: InSql, PostgreSQL: InSql, Redis: InRedis, Etcd: InEtcd, MongoDB: InMongoDB}

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from processes import until
 from serverkit import invoke, started
-from servers import Etcd, MariaDB, PostgreSQL
+from servers import Etcd, MariaDB, PostgreSQL, eventually
 from shared_servers import FIVE_DATABASES, TIKV, on
 
 from ycsbpy.config import make_config
@@ -191,7 +191,7 @@ def test_a_load_with_too_many_clients_changes_nothing(server, loaded, monkeypatc
     said = invoke(loaded, f"load -P shape -p recordcount=200 --threads 200 {flags}", 4).stderr
     assert "200 clients need a connection each" in " ".join(said.split())
     assert written == []
-    assert until(lambda: server.sql("SELECT 1") == "1")
+    assert eventually(lambda: server.sql("SELECT 1") == "1")
     assert contents(loaded) == before
 
 

@@ -6,7 +6,7 @@ import psutil
 import pytest
 from processes import until
 from serverkit import driver_for, invoke, started
-from servers import PostgreSQL
+from servers import PostgreSQL, eventually
 from shared_servers import on
 from slow_disk import SlowPostgreSQL
 
@@ -86,7 +86,7 @@ def test_a_recovery_from_a_crash_is_a_restart_also_for_an_ordinary_user(server, 
         assert until(lambda: "TOTAL" in run.stdout.readline())
         before = server.sql(writer)
         psutil.Process(int(before)).kill()
-        assert until(lambda: server.sql(writer) not in ("", before))
+        assert eventually(lambda: server.sql(writer) not in ("", before))
         run.terminate()
         assert f"{server.address} has restarted during this phase" in " ".join(run.communicate()[0].split())
 

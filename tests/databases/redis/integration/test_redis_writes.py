@@ -6,9 +6,8 @@ from contextlib import closing
 import hiredis
 import pytest
 from planted_causes import UPDATES, Table
-from processes import until
 from serverkit import driver_for
-from servers import Redis, RedisCluster
+from servers import Redis, RedisCluster, eventually
 from shared_servers import on
 from slow_disk import SlowRedis
 
@@ -57,7 +56,7 @@ def test_a_write_waits_for_no_replica_although_the_master_demands_one(table):
         master.cli("config", "set", "repl-diskless-sync-delay", 0, "min-replicas-max-lag", 3600)
         master.cli("config", "set", "min-replicas-to-write", 1)
         replica.cli("replicaof", "127.0.0.1", master.port)
-        assert until(lambda: master.cli("set", "any", "value") == "OK")
+        assert eventually(lambda: master.cli("set", "any", "value") == "OK")
         with replica.frozen():
             result = updates(master, table)
     assert (result.accounting.ok, result.diagnosis.setup.copies) == (5, 1)

@@ -5,9 +5,9 @@ import subprocess
 from types import SimpleNamespace
 
 import pytest
-from processes import until
 from scenariokit import answer_of, load, run
 from serverkit import invoke, said
+from servers import eventually
 from shared_servers import on
 from tidb_cluster import TiDB
 
@@ -75,10 +75,10 @@ def test_updates_end_after_their_time_limit(server, app, table, sender, monkeypa
 def optimistic(server):
     server.sql("SET GLOBAL tidb_txn_mode = 'optimistic'")
     each_node = "SELECT @@tidb_txn_mode"
-    assert until(lambda: server.sql(each_node) == server.sql(each_node) == "optimistic")
+    assert eventually(lambda: server.sql(each_node) == server.sql(each_node) == "optimistic")
     yield
     server.sql("SET GLOBAL tidb_txn_mode = 'pessimistic'")
-    assert until(lambda: server.sql(each_node) == server.sql(each_node) == "pessimistic")
+    assert eventually(lambda: server.sql(each_node) == server.sql(each_node) == "pessimistic")
 
 
 @pytest.mark.usefixtures("optimistic")
@@ -114,7 +114,7 @@ def test_a_scenario_repeats_its_optimistic_transactions_on_the_same_connections(
 def test_a_missing_right_to_update_is_one_refusal(server, table):
     invoke(server, "load", table=table, **SMALL)
     server.sql(f"CREATE USER {table}; GRANT SELECT ON test.* TO {table}")
-    assert until(lambda: all("SELECT" in server.sql(f"SHOW GRANTS FOR {table}") for _ in server.node_ports))
+    assert eventually(lambda: all("SELECT" in server.sql(f"SHOW GRANTS FOR {table}") for _ in server.node_ports))
     refused = said(server, "run -P workloada", 2, table=table, **SMALL, **{"mysql.user": table})
     assert f"grant UPDATE on the table {table}" in refused
 
