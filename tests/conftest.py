@@ -122,11 +122,12 @@ MOST_WORKERS = 16  # each needs its own ports, and 500 MB of memory with its clu
 
 
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
-    """Start two workers per core, because many tests wait for other processes. Start none if only files were selected,
-    because this is faster for few tests."""
+    """Start more workers than cores, because many tests wait for other processes. Start none if only files were
+    selected, because this is faster for few tests."""
     if all(Path(argument.partition("::")[0]).is_file() for argument in config.args):
         return 0
-    return max(2, min(round(2 * _cpus()), MOST_WORKERS))
+    per_core = 1.5 if _only_quick(config) else 2  # each worker has to collect all tests
+    return max(2, min(round(per_core * _cpus()), MOST_WORKERS))
 
 
 def _cpus() -> float:
@@ -167,8 +168,9 @@ def pytest_collection_finish() -> None:
 
 
 def _is_quick(file: Path) -> bool:
-    """The quick tests need no cluster and no server, except those of the main job."""
-    return "integration" not in file.relative_to(Path(__file__).parent).parts or file.name == "test_main_job.py"
+    """The quick tests are those of the Python code that need no server and no compiler, and those of the main job."""
+    folders = file.relative_to(Path(__file__).parent).parts
+    return {"integration", "minicluster", "native"}.isdisjoint(folders) or file.name == "test_main_job.py"
 
 
 def _only_quick(config: pytest.Config) -> bool:
@@ -180,7 +182,7 @@ def _only_quick(config: pytest.Config) -> bool:
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
     if _only_quick(config):
-        terminalreporter.line("These were the quick tests. `pytest tests` adds those with clusters and servers.")
+        terminalreporter.line("These were the quick tests. `pytest tests` adds native code, clusters and servers.")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

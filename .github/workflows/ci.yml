@@ -1,22 +1,18 @@
-# The parts of `make ci`, side by side.
+# The gate for each change. Each night and before a release, the full run.
 name: CI
 on:
   push: {branches: [main]}
   pull_request:
+  schedule: [{cron: "17 2 * * *"}]
   workflow_call:
 permissions: {contents: read}
 jobs:
   ci:
-    name: ${{ matrix.part }}
-    strategy:
-      fail-fast: false
-      matrix:
-        part: [readme, tests, lint, package]
     runs-on: ubuntu-24.04
     container:
       image: python:3.11-bookworm # its glibc decides with which systems the wheels work
       options: --init --cap-add SYS_PTRACE # tests leave orphans behind, and cut the connections of other processes
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
       - uses: actions/cache@v4
@@ -24,8 +20,10 @@ jobs:
           path: |
             build/ccache
             build/pip
-          key: ${{ matrix.part }}-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
-          restore-keys: ${{ matrix.part }}-
+          key: ci-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
+          restore-keys: ci-
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
-        if: matrix.part != 'lint'
-      - run: PIP_CACHE_DIR="$PWD/build/pip" COVERAGE="$GITHUB_STEP_SUMMARY" .ci/run ${{ matrix.part }}
+      - run: PIP_CACHE_DIR="$PWD/build/pip" .ci/run
+        if: github.event_name != 'schedule' && github.ref_type != 'tag'
+      - run: PIP_CACHE_DIR="$PWD/build/pip" COVERAGE="$GITHUB_STEP_SUMMARY" .ci/run full
+        if: github.event_name == 'schedule' || github.ref_type == 'tag'

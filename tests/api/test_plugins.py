@@ -197,6 +197,7 @@ def command(*words):
 @forms
 @pytest.mark.parametrize("name", [*later_members("ycsbpy.drivers.base Driver"), "settings", "reports_waits_to"])
 @pytest.mark.each_value_once
+@pytest.mark.long
 def test_an_old_driver_may_use_any_later_name(base, name, monkeypatch):
     for kind in with_namesakes(plugin(base, monkeypatch), name):
         monkeypatch.setitem(globals(), "Mine", kind)
@@ -224,6 +225,7 @@ class Inserts(ycsbpy.Workload):
 
 
 @pytest.mark.parametrize("name", [*later_members("ycsbpy.workload.base Workload"), "settings"])
+@pytest.mark.long
 def test_an_old_workload_may_use_any_later_name(name, monkeypatch):
     kinds = list(with_namesakes(Inserts, name))
     if name in ("load_bytes", "explanation", "load_keys"):

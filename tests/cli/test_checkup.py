@@ -194,6 +194,7 @@ def test_the_variables_in_the_documentation_are_known() -> None:
     assert [check.name for check in checkup.environment(of_flags, others)] == ["environment"]
 
 
+@pytest.mark.release
 def test_the_doctor_reports_missing_native_modules(tmp_path: Path) -> None:
     """In a copy of the package without them, as after a failed build."""
     import shutil

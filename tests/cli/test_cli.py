@@ -266,6 +266,7 @@ def test_go_ycsbs_profile_writes_its_columns_and_its_total(tmp_path: Path) -> No
     assert len(lines) == 600
 
 
+@pytest.mark.long
 def test_logs_and_spectra(tmp_path: Path) -> None:
     report = tmp_path / "report.json"
     result = invoke(

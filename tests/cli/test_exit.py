@@ -38,6 +38,7 @@ DRIVER = "class Own(ycsbpy.MemoryDriver): ..."
         pytest.param(DRIVER, ["load", "own", "-p", "recordcount=1"], id="driver"),
     ],
 )
+@pytest.mark.long
 def test_foreign_code_is_finished_as_in_any_program(tmp_path, code, arguments):
     (tmp_path / "own.py").write_text(LEAVES_A_FILE_OPEN + code)
     package = tmp_path / "own-1.dist-info"

@@ -13,6 +13,7 @@ def test_help_and_version_import_nothing_of_a_job(arguments, most):
     assert len(imported.ours) <= most
 
 
+@pytest.mark.long
 def test_a_plain_run_on_tikv_imports_only_what_it_needs_and_nothing_while_it_measures():
     with NullCluster() as cluster:
         imported = imported_by("run", "--pd", cluster.endpoint, "-P", "workloadc", has_phases=True)

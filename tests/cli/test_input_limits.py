@@ -96,7 +96,7 @@ def test_a_full_memory_fails_only_its_run_of_a_sweep(monkeypatch):
     assert [point.failure is None for point in result.points] == [False, True]
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems do not enforce the limit")
 @pytest.mark.parametrize(("more", "code", "message"), [("", 2, "GiB are free"), ("--duration 1h", 1, "out of memory")])
 def test_a_load_that_nearly_fits_into_ulimit_does_not_crash(more, code, message):
@@ -151,6 +151,7 @@ VALUES = st.lists(st.sampled_from(PIECES), max_size=3).map("".join)
 @seed(1)
 @settings(max_examples=200, deadline=None)
 @given(values=st.dictionaries(st.sampled_from(sorted(PROPERTY_TABLE)), VALUES, min_size=1, max_size=2))
+@pytest.mark.long
 def test_any_property_file_is_read_or_refused_in_one_line(folder, values):
     (folder / "any").write_text("".join(f"{name}={text}\n" for name, text in values.items()))
     try:

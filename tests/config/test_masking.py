@@ -256,6 +256,7 @@ def scenario(tmp_path, monkeypatch):
         "sweep memory -P s.py --vary tokens=1,2",
     ],
 )
+@pytest.mark.long
 def test_a_secret_parameter_is_neither_shown_nor_stored(scenario, line, given):
     done = CliRunner().invoke(app, f"{line} {given}")
     written = [file.read_text() for file in scenario.rglob("*") if file.is_file() and file.name != "s.py"]

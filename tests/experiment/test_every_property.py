@@ -72,7 +72,7 @@ def run(name, value):
     return True
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("name", NAMES)
 def test_a_value_runs_or_is_refused(name):
     text = sample(name)

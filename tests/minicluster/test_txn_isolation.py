@@ -109,6 +109,7 @@ def history_of(client: type[Client], seed: int) -> History:
 
 
 @pytest.mark.parametrize("seed", seeds(ci=10, release=30))
+@pytest.mark.release
 def test_every_transaction_reads_one_snapshot(seed: int) -> None:
     history = history_of(Client, seed)
     assert violations(history.records) == []
@@ -125,6 +126,7 @@ def test_every_transaction_reads_one_snapshot(seed: int) -> None:
     ],
 )
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2))])
+@pytest.mark.release
 def test_faults_are_found(client: type[Client], fault: str, seed: int) -> None:
     found = violations(history_of(client, seed).records)
     assert fault in {line.partition(":")[0] for line in found}

@@ -44,6 +44,7 @@ def requests(case: dict[str, Any], **changes: Any) -> list[int]:
 
 
 @pytest.mark.parametrize("case", RECORDED, ids=lambda case: f"{case['requestdistribution']}-{case['inserted']}")
+@pytest.mark.release
 def test_frequencies_are_those_of_java(case: dict[str, Any]) -> None:
     law = case["requestdistribution"]
     ours, java = requests(case), case["requests"]

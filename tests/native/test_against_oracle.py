@@ -329,6 +329,7 @@ def test_the_model_is_what_it_was() -> None:
     assert digest.hexdigest() == "5670680493f44fc2f9bb6eaf7b0847adda7fa31fd23a8e067afefebb9619a79b"
 
 
+@pytest.mark.release
 def test_a_million_operations_are_the_same_for_any_number_of_workers() -> None:
     source = OperationSource(**parameters(operationcount=A_MILLION, **WORKLOADS["a"]))
     assert source.digest(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION

@@ -31,6 +31,7 @@ IN_CI = ("hpack",)
 @pytest.mark.parametrize(
     "target", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.release) for name in TARGETS]
 )
+@pytest.mark.release
 def test_the_corpus_again(target: str, tmp_path: Path) -> None:
     shutil.unpack_archive(FUZZ / "corpus" / f"{target}.zip", tmp_path)
     inputs = sorted(tmp_path.iterdir())
@@ -41,6 +42,7 @@ def test_the_corpus_again(target: str, tmp_path: Path) -> None:
     assert ran.stdout == f"{len(inputs)} inputs\n"
 
 
+@pytest.mark.release
 def test_a_failure_is_seen(tmp_path: Path) -> None:
     """The replay ends with an error where a target does."""
     target = tmp_path / "fuzz_failing.cpp"

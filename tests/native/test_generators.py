@@ -85,6 +85,7 @@ def test_a_kind_of_proportion_zero_is_never_drawn() -> None:
     ],
 )
 @pytest.mark.parametrize("distribution", ["uniform", "zipfian"])
+@pytest.mark.release
 def test_scan_lengths(distribution: str, low: int, high: int, scans: int) -> None:
     drawn = source(proportions=SCAN_ONLY, minscanlength=low, maxscanlength=high, scanlengthdistribution=distribution)
     n = high - low + 1

@@ -130,6 +130,7 @@ def test_drawing_keeps_nothing() -> None:
 
 
 @pytest.mark.skipif(not Path("/proc/self/statm").exists(), reason="resident memory is read from /proc")
+@pytest.mark.release
 def test_native_memory_is_given_back() -> None:
     """A full histogram takes 250 KB, and sources contain tables."""
     run(

@@ -13,7 +13,7 @@ from ycsbpy.ops import OpKind
 
 bson = pytest.importorskip("bson")
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 READ, UPDATE, INSERT, SCAN, DELETE = OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.SCAN, OpKind.DELETE
 EVERY_TYPE = [

@@ -1,8 +1,8 @@
 """Compiles the native test programs with sanitizers and runs them.
 
 They need the compiler that built the package (``$CXX`` or ``c++``) and the libraries of its sanitizers. Compiling takes
-most of their time, so few are optimised, and CI builds each program once. ``.ci/sanitized`` tests the whole engine with
-the memory sanitizers and poll(2); the other variants are left to a release.
+most of their time, so few are optimised, and the gate builds only the two that guard acknowledged writes.
+``.ci/run full`` builds all, and tests the whole engine with the memory sanitizers and poll(2).
 """
 
 from __future__ import annotations
@@ -31,33 +31,34 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
 @pytest.mark.parametrize(
     ("name", "flags"),
     [
-        pytest.param("native_engine", MEMORY, id="engine-memory", marks=pytest.mark.release),
+        pytest.param("native_engine", MEMORY, id="engine-memory"),
         pytest.param("native_engine", (*THREADS, "-O1"), id="engine-threads"),
-        pytest.param("native_engine", POLL, id="engine-poll", marks=pytest.mark.release),
+        pytest.param("native_engine", POLL, id="engine-poll"),
         pytest.param("native_generators", MEMORY, id="generators-memory"),
-        pytest.param("native_recording", MEMORY, id="recording-memory", marks=pytest.mark.release),
+        pytest.param("native_recording", MEMORY, id="recording-memory"),
         pytest.param("native_recording", THREADS, id="recording-threads"),
         pytest.param("native_http2", MEMORY, id="http2-memory"),
         pytest.param("native_kvproto", MEMORY, id="kvproto-memory"),
         pytest.param("native_etcd", MEMORY, id="etcd-memory"),
-        pytest.param("native_regions", (*MEMORY, "-O1"), id="regions-memory", marks=pytest.mark.release),
+        pytest.param("native_regions", (*MEMORY, "-O1"), id="regions-memory"),
         pytest.param("native_regions", (*THREADS, "-O1"), id="regions-threads"),
-        pytest.param("native_clock", MEMORY, id="clock-memory", marks=pytest.mark.release),
+        pytest.param("native_clock", MEMORY, id="clock-memory"),
         pytest.param("native_clock", PLAIN, id="clock"),
-        pytest.param("native_clock", POLL, id="clock-poll", marks=pytest.mark.release),
-        pytest.param("native_servers", MEMORY, id="servers-memory", marks=pytest.mark.release),
+        pytest.param("native_clock", POLL, id="clock-poll"),
+        pytest.param("native_servers", MEMORY, id="servers-memory"),
         pytest.param("native_servers", THREADS, id="servers-threads"),
         pytest.param("native_sql", MEMORY, id="sql-memory"),
         pytest.param("native_redis", MEMORY, id="redis-memory"),
         pytest.param("native_tls", (*MEMORY, TLS), id="tls-memory"),
-        pytest.param("native_counter", MEMORY, id="counter-memory", marks=pytest.mark.release),
+        pytest.param("native_counter", MEMORY, id="counter-memory"),
         pytest.param("native_counter", THREADS, id="counter-threads"),
-        pytest.param("native_queue", MEMORY, id="queue-memory", marks=pytest.mark.release),
+        pytest.param("native_queue", MEMORY, id="queue-memory"),
         pytest.param("native_queue", THREADS, id="queue-threads"),
-        pytest.param("native_integrity", MEMORY, id="integrity-memory", marks=pytest.mark.release),
+        pytest.param("native_integrity", MEMORY, id="integrity-memory"),
         pytest.param("native_integrity", THREADS, id="integrity-threads"),
     ],
 )
+@pytest.mark.in_ci_with(name=["native_counter", "native_integrity"], flags=[THREADS])
 def test_native(name: str, flags: tuple[str, ...]) -> None:
     if reason := unusable(*(flag for flag in flags if flag != TLS)):
         pytest.skip(f"{' '.join(flags)} does not work here: {reason}")

@@ -175,6 +175,7 @@ def test_stages_start_operations_when_they_are_due(seed: int | None) -> None:
 
 @pytest.mark.parametrize(("catch_up", "in_next_second"), [("burst", 3000), ("paced", 2000), ("none", 1000)])
 @pytest.mark.parametrize("clients", [1, 16])
+@pytest.mark.long
 def test_after_a_stall_operations_catch_up_as_wished(catch_up: str, in_next_second: int, clients: int) -> None:
     """1000 a second for 6 s, and the database stands still from 1 s to 3 s."""
     clock = VirtualClock()
@@ -416,6 +417,7 @@ def test_an_interval_that_ends_while_progress_is_shown_is_printed() -> None:
     assert [round(one.end_ns / SECOND) for one in watching.intervals] == [9]
 
 
+@pytest.mark.release
 def test_a_long_run_keeps_all_windows() -> None:
     clock, watching = VirtualClock(), Watching()
     plan = PhasePlan(Phase.RUN, None, clients=1, seconds=5000)

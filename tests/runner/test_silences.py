@@ -76,6 +76,7 @@ STOPPED, ALIVE, UNKNOWN = "the server stopped answering", "answered other questi
     ],
 )
 @pytest.mark.parametrize("target", [None, 50])
+@pytest.mark.long
 def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(probes, verdict, target):
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, target=target, seconds=8))
     start_ns = summary.started_wall_ns
@@ -103,6 +104,7 @@ def test_no_lock_is_suspected_if_another_server_has_taken_over():
         ((), "at least one of the 3 servers stopped answering"),
     ],
 )
+@pytest.mark.long
 def test_of_several_servers_only_the_silent_ones_have_stopped(silent, verdict):
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
     asked_ns = summary.started_wall_ns + 4 * SECOND

@@ -190,6 +190,7 @@ async def look(db, draw):
 
 @pytest.mark.parametrize("command", ["load memory --dry-run", "explain"])
 @pytest.mark.parametrize("recordcount", [20, 50_000])
+@pytest.mark.long
 def test_a_dry_run_shows_each_step(tmp_path, command, recordcount):
     """With many records, the second step misses those that the dry run has left out. That is no failure."""
     (file := tmp_path / "shop.py").write_text(STEPS)

@@ -81,6 +81,7 @@ def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops)
         pytest.param("capacity --slo p99<1s --max-rate 500", marks=pytest.mark.long),
     ],
 )
+@pytest.mark.long
 def test_only_the_mistake_is_shown(command):
     name, _, flags = command.partition(" ")
     done = CliRunner().invoke(app, f"{name} memory -P shop.py {flags}")

@@ -48,13 +48,14 @@ def write(folder, size, top="from helpers import SIZE", inside="pass", helper="h
         {"top": f"{IN_LIB}; from helpers import SIZE", "helper": "lib/helpers.py"},
     ],
 )
+@pytest.mark.long
 def test_a_sweep_runs_each_scenario_with_its_own_modules(tmp_path, design):
     files = [write(tmp_path / f"v{size}", size, **design) for size in (1, 2)]  # which differ only in their modules
     result = ycsbpy.sweep(vary={"workload": files}, repeat=2, quiet=True, **SMALL)
     assert (result.exit_code, (tmp_path / "seen").read_text()) == (0, "1212")
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_worker_runs_each_scenario_with_its_own_modules(tmp_path):
     design = {"top": f"{IN_LIB}; from helpers import SIZE", "helper": "lib/helpers.py"}
     files = [write(tmp_path / "v1", 1), write(tmp_path / "v2", 2, **design)]

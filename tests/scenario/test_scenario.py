@@ -191,6 +191,7 @@ def test_a_forgotten_await_is_shown_with_its_line(command, options, body, line):
         (HEAD + READ, "--slo reed.p99<1s", "reed"),
     ],
 )
+@pytest.mark.long
 def test_a_mistake_gets_one_line(command, text, flags, line):
     result = command(text, *flags.split())
     assert (result.exit_code, len(result.output.splitlines())) == (2, 1)

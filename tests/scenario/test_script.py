@@ -30,6 +30,7 @@ def run(file):
         'ycsbpy.drop(shop, database="memory")',
     ],
 )
+@pytest.mark.release
 def test_a_file_that_starts_its_scenario_needs_a_guard(call, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     file = tmp_path / "shop.py"

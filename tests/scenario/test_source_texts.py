@@ -55,6 +55,7 @@ def checksum(folder, old="", new=""):
         ("--0", "--1", True),
     ],
 )
+@pytest.mark.long
 def test_only_other_statements_are_a_change(tmp_path, old, new, is_change):
     assert old in "".join(FILES.values())
     assert (checksum(tmp_path / "before") != checksum(tmp_path / "after", old, new)) == is_change

@@ -80,6 +80,7 @@ def test_a_short_search_reaches_the_limit_of_a_slow_cluster() -> None:
     assert search_on(steep(300), first_rate=30, length_s=30).rate == pytest.approx(300, rel=0.2)
 
 
+@pytest.mark.long
 def test_the_result_was_held_for_half_a_minute() -> None:
     """On a cluster that needs a while until its operations are late: 20 seconds above 10,000 a second."""
     above = 0
@@ -125,7 +126,7 @@ def test_an_interruption_after_a_first_rate_that_is_much_too_high() -> None:
     assert search_on(steep(4_000), first_rate=30_000, most_steps=1).rate == 0
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("limit", [2, pytest.param(20, marks=pytest.mark.release)])
 @pytest.mark.parametrize("seed", range(10))
 @pytest.mark.in_ci_with(seed=[0, 9])

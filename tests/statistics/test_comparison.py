@@ -51,7 +51,7 @@ def test_the_gate_on_a_calm_cluster() -> None:
     assert failed_gates("calm", 20, 12) == {design: [0, 1, 1] for design in DESIGNS}
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("noise", NOISES)
 @pytest.mark.in_ci_with(noise=["a busy laptop"])
 def test_error_rates_of_the_gate(noise: str) -> None:

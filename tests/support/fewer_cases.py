@@ -1,8 +1,11 @@
-"""A plugin of pytest for slow tests that repeat one rule for each combination of their parameters.
+"""A plugin of pytest that leaves cases to ``.ci/run full``, by marking them ``release``. That mark implies ``long``.
 
 Of a test that is marked ``each_value_once``, ``.ci/run`` runs just enough cases that each value of each parameter
 occurs: each server, each driver, each fault. Of a test that is marked ``in_ci_with(server=[MariaDB, Redis])``,
-it runs only the cases in which the parameter has one of these values. ``.ci/release`` runs the other cases.
+it runs only the cases in which the parameter has one of these values.
+
+The embedded cluster's own simulations and integration tests are all left to the full run. The gate tests that cluster
+by its unit tests, and by all tests that use it.
 """
 
 from collections import defaultdict
@@ -19,6 +22,8 @@ def pytest_configure(config):
 def pytest_collection_modifyitems(items):
     cases_of = defaultdict(list)
     for item in items:
+        if item.get_closest_marker("release") or is_slow_test_of_embedded_cluster(item):
+            leave_to_release(item)
         if not all(has_values(item.callspec.params, mark.kwargs) for mark in item.iter_markers("in_ci_with")):
             leave_to_release(item)
         is_in_ci = not any(map(item.get_closest_marker, ("release", "ondemand")))
@@ -30,6 +35,12 @@ def pytest_collection_modifyitems(items):
         for number, case in enumerate(cases):
             if number not in chosen:
                 leave_to_release(case)
+
+
+def is_slow_test_of_embedded_cluster(item):
+    if not item.nodeid.startswith("tests/minicluster/"):
+        return False
+    return item.path.parent.name == "integration" or item.get_closest_marker("long") is not None
 
 
 def leave_to_release(case):

@@ -53,7 +53,7 @@ def test_the_same_jobs_give_the_same_documents(cluster, kind, tmp_path, monkeypa
     assert json.loads((tmp_path / "compare.1").read_text()) == json.loads((tmp_path / "compare.2").read_text())
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_both_find_the_same_capacity(cluster, tmp_path):
     table = {"tikv.pd": cluster.pd_address, "table": "bothrates", "seed": 7, "slo": "p50<900ms"}
     ycsbpy.load(properties=table, recordcount=50)

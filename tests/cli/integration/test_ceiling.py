@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
@@ -17,6 +18,7 @@ def ceiling(*arguments: str) -> Result:
     return CliRunner().invoke(app, ["ceiling", "--seconds", "1", *arguments])
 
 
+@pytest.mark.release
 def test_drawing_is_faster_than_sending() -> None:
     result = ceiling("--json", "-p", "fieldcount=2")
     assert result.exit_code == 0, result.output

@@ -96,6 +96,7 @@ def marks_of(shell: str, name: str) -> list[pytest.MarkDecorator]:
     [pytest.param(shell, name, marks=marks_of(shell, name)) for shell in START for name in TYPED],
     indirect=["shell"],
 )
+@pytest.mark.in_ci_with(name=["property and value"])
 def test_tab(shell: Terminal, name: str) -> None:
     typed, expected = TYPED[name]
     for part in typed.split("\t"):

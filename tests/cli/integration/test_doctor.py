@@ -7,6 +7,7 @@ import subprocess
 import sys
 from typing import TYPE_CHECKING
 
+import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
@@ -49,6 +50,7 @@ def test_the_address_of_a_store_is_refused(cluster: MiniCluster) -> None:
     assert "ok    ycsbpy" in result.stdout  # the rest is said all the same
 
 
+@pytest.mark.release
 def test_it_can_be_asked_in_a_pipe_that_is_closed() -> None:
     """There is no traceback after ``| head``."""
     command = f"{sys.executable} -P -m ycsbpy doctor --pd 127.0.0.1:1 | head -n 1"

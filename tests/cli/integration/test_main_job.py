@@ -66,6 +66,7 @@ def run(cluster: MiniCluster, workload: str, clients: int, operations: int) -> S
 )
 @pytest.mark.parametrize("letter", "abcdef")
 @pytest.mark.in_ci_with(clients=[1, 256])
+@pytest.mark.each_value_once
 def test_all_succeed_and_every_key_is_there(loaded: MiniCluster, letter: str, clients: int, operations: int) -> None:
     summary = run(loaded, f"workload{letter}", clients, operations)
     assert summary.accounting == ycsbpy.Accounting(planned=operations, ok=operations)
@@ -174,6 +175,7 @@ def test_a_signal_ends_a_run_with_the_report_of_what_was_done(loaded: MiniCluste
     assert accounting.failed == accounting.unknown == 0
 
 
+@pytest.mark.release
 def test_ctrl_c_while_the_embedded_cluster_starts_leaves_nothing(tmp_path: Path) -> None:
     with started("load", "-P", "workloada", "-p", "recordcount=1000000", TMPDIR=str(tmp_path)) as running:
         assert until(lambda: any(tmp_path.iterdir()))

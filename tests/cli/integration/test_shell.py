@@ -160,6 +160,7 @@ def test_a_terminal(tmp_path: Path) -> None:
     assert "Traceback" not in shell.seen
 
 
+@pytest.mark.release
 def test_an_embedded_cluster_for_a_shell(tmp_path: Path) -> None:
     """Ctrl-C reaches all processes of the terminal, but the cluster continues until the shell ends."""
     with Terminal(COMMAND, environment(tmp_path)) as shell:
@@ -175,6 +176,7 @@ def test_an_embedded_cluster_for_a_shell(tmp_path: Path) -> None:
     assert until(lambda: not port_is_open(started.split()[-1]))
 
 
+@pytest.mark.release
 def test_ctrl_c_while_it_connects(tmp_path: Path) -> None:
     with Terminal(COMMAND, environment(tmp_path)) as shell:
         started: dict[int, str] = {}

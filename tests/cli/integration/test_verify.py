@@ -196,6 +196,7 @@ def test_bad_input_is_one_line(
     assert "Traceback" not in done.stderr
 
 
+@pytest.mark.release
 def test_a_cluster_with_too_few_stores_is_told_why() -> None:
     with MiniCluster(stores=2) as small:
         done = verify("replication", "--pd", small.pd_address)

@@ -57,6 +57,7 @@ def fetch(address: str) -> Any:
         return json.loads(answer.read())
 
 
+@pytest.mark.release
 def test_the_timeline_has_pds_counts(playground: Playground) -> None:
     address = playground.topology.dashboard + "/timeline.json"
 
@@ -83,6 +84,7 @@ def test_the_page_shows_benchmarks(playground: Playground, monkeypatch: pytest.M
 
 @needs_browser
 @pytest.mark.parametrize("size", ["1100,900", pytest.param("400,800", marks=pytest.mark.long)])
+@pytest.mark.release
 def test_the_page_in_a_browser(playground: Playground, tmp_path: Path, size: str) -> None:
     def same() -> bool:
         seen = visit(playground.topology.dashboard, tmp_path, size=size)

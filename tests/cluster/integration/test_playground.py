@@ -174,6 +174,7 @@ def test_the_whole_life_over_every_backend(flags: list[str]) -> None:
     assert running_playground() is None
 
 
+@pytest.mark.release
 def test_ctrl_c_ends_it(flags: list[str]) -> None:
     running = Foreground(*flags, "--kv", "1")
     running.until("PD Endpoints:")
@@ -186,6 +187,7 @@ def test_ctrl_c_ends_it(flags: list[str]) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
+@pytest.mark.release
 def test_it_is_cleaned_up_after_when_killed(flags: list[str], number: int) -> None:
     running = Foreground(*flags, "--kv", "1")
     running.until("PD Endpoints:")
@@ -230,7 +232,7 @@ def test_a_signal_while_it_starts(flags: list[str], state: Path, stage: str, num
         assert ycsbpy("clean", "t1").returncode == 0
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("stage", ["uses", "Start tikv"])
 def test_ctrl_c_while_it_starts_in_the_background(state: Path, stage: str) -> None:
     running = Foreground(*backend_flags("minicluster", state), "--kv", "2", "-T", "t1", "-d")
@@ -243,7 +245,7 @@ def test_ctrl_c_while_it_starts_in_the_background(state: Path, stage: str) -> No
     assert statedir.homes() == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_second_ctrl_c_does_not_wait(state: Path) -> None:
     running = Foreground(*backend_flags("minicluster", state), "--kv", "2")
     running.until("Prometheus:")
@@ -292,6 +294,7 @@ def test_what_cannot_be_started(state: Path, arguments: list[str], status: int, 
     assert not homes.exists() or not list(homes.iterdir())
 
 
+@pytest.mark.release
 def test_a_port_in_use_with_a_playground_in_the_background(flags: list[str]) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         done = ycsbpy("playground", *flags, "--pd.port", str(taken.getsockname()[1]), "-d")
@@ -310,7 +313,7 @@ def test_a_state_folder_that_cannot_be_written(state: Path, monkeypatch: pytest.
     assert done.stderr.count("\n") == 1
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_stores_that_do_not_come(state: Path) -> None:
     flags = backend_flags("binaries", state)
     if "--kv.binpath" in flags:
@@ -337,7 +340,7 @@ def test_stores_that_do_not_come(state: Path) -> None:
     assert left.anything() == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_processes_that_die_are_reported_and_a_dead_pd_is_named(state: Path) -> None:
     running = Foreground(*backend_flags("minicluster", state), "--kv", "2")
     running.until("PD Endpoints:")
@@ -362,7 +365,7 @@ def test_processes_that_die_are_reported_and_a_dead_pd_is_named(state: Path) -> 
     assert not statedir.homes()
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_stores_that_leave_or_die_with_tiup(state: Path) -> None:
     running = Foreground(*backend_flags("tiup", state), "--kv", "4")
     running.until("PD Endpoints:")
@@ -379,7 +382,7 @@ def test_stores_that_leave_or_die_with_tiup(state: Path) -> None:
     assert not [line for line in running.said if "receive command" in line]
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_playground_with_tiup_starts_again(state: Path) -> None:
     flags = backend_flags("tiup", state)
     failed = ycsbpy("playground", "v0.0.0", *flags, "-T", "t1")
@@ -402,7 +405,7 @@ def Left_of_living(pids: list[int]) -> Any:  # noqa: N802
     return lambda: [pid for pid, start in starts.items() if reaper.start_time(pid) == start]
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_two_at_once_and_which_is_meant(state: Path) -> None:
     one, two = Foreground("--backend", "minicluster", "--kv", "1", "--pd.port", str(free_port())), None
     one.until("PD Endpoints:")
@@ -447,7 +450,7 @@ def test_one_that_was_killed_is_stale_and_can_be_cleaned(state: Path) -> None:
     assert statedir.homes() == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("where", ["tag", "data-dir"])
 def test_ports_and_stores_are_the_same_after_a_restart(state: Path, where: str) -> None:
     flags = backend_flags("binaries", state)
@@ -477,7 +480,7 @@ def test_ports_and_stores_are_the_same_after_a_restart(state: Path, where: str) 
     assert names == {path.name for path in Path(after.topologies[0].data_dir).glob("*-*")}
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_store_is_taken_out_and_the_rest_starts_again_with_its_data(state: Path) -> None:
     flags = backend_flags("minicluster", state)
     assert ycsbpy("playground", *flags, "-T", "t1", "--region-split-size", "64KB", "-d").returncode == 0
@@ -529,6 +532,7 @@ def test_from_a_program_it_goes_when_the_program_does(state: Path) -> None:
     assert until(lambda: left.anything() == [], 60), left.anything()
 
 
+@pytest.mark.release
 def test_invalid_calls(state: Path) -> None:
     with Playground(kv=1, backend="minicluster", pd_port=free_port()) as playground:
         home = statedir.running(playground.tag)

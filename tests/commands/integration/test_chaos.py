@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("seed", [pytest.param(1, marks=pytest.mark.real), pytest.param(2, marks=pytest.mark.release)])
 @pytest.mark.parametrize("more", [[], ["--transactions"]])
 @pytest.mark.in_ci_with(more=[["--transactions"]])

@@ -75,7 +75,7 @@ def test_raw_calls_lose_or_make_money(cluster: MiniCluster) -> None:
     ],
 )
 @pytest.mark.each_value_once
-@pytest.mark.in_ci_with(client=[["native"], ["native", *PESSIMISTIC], ["python", *PESSIMISTIC]])
+@pytest.mark.in_ci_with(client=[["native"], ["native", *PESSIMISTIC]], unrest=["killed"])
 def test_transactions_keep_the_total(
     cluster: MiniCluster, client: list[str], unrest: str, changes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -72,7 +72,7 @@ def leave_locks(cluster, keys, ttl_ms):
     asyncio.run(lock())
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_raw_work_is_possible_after_a_split_table_of_transactions(cluster):
     succeeds(cluster, "load -p tikv.type=txn -p recordcount=60 --threads 8 --pre-split 6")
     assert "transactional data" in command(cluster, "load -p recordcount=5 --table raw").stderr

@@ -32,7 +32,7 @@ def writes_by_store(pd: str, report: Path) -> Counter[int]:
     return writes
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_load_uses_all_stores_equally(tmp_path: Path) -> None:
     with MiniCluster(election_s=5.0) as cluster:  # a busy machine must not move leaders
         cluster.wait_replicated()

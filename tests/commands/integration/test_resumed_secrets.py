@@ -63,6 +63,7 @@ def test_resume_asks_for_the_value(command):
     assert "another value" not in command("run -p operationcount=1 -p api_token=hunter2")
 
 
+@pytest.mark.release
 def test_a_default_is_taken_again_unless_it_has_changed(command, tmp_path):
     command(UNFINISHED, 1)
     (tmp_path / "s.py").write_text(SCENARIO.replace("usual", "hunter3"))

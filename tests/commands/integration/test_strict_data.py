@@ -120,6 +120,7 @@ def test_planted_faults_are_found_and_named(table: Table) -> None:
     assert "7 records are not as acknowledged" in result.stderr
 
 
+@pytest.mark.release
 def test_several_runs_inserts_and_batches(table: Table) -> None:
     table.load("-p", "batch.size=7")
     table.run("one", "-p", "insertproportion=0.5", "-p", "batch.size=5")

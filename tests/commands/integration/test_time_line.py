@@ -56,6 +56,7 @@ def run_with_a_stopped_store() -> tuple[Document, int, int]:
     return document, store, stopped_ns
 
 
+@pytest.mark.release
 def test_a_store_that_stands_still_is_named_and_has_the_slow_requests() -> None:
     document, store, stopped_ns = run_with_a_stopped_store()
     [phase] = document.phases

@@ -137,6 +137,7 @@ def check_report(report: Path, facts: dict[str, Any], folder: Path) -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 @pytest.mark.in_ci_with(number=[signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.release
 def test_a_signal_in_the_middle_leaves_nothing(number: int) -> None:
     running = subprocess.Popen(
         command(*SMALL, "--more-records", "10000000"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
@@ -169,6 +170,7 @@ def test_a_signal_in_the_middle_leaves_nothing(number: int) -> None:
         (["--report", "/nowhere/walk.html"], 2, "/nowhere/walk.html: cannot be written"),
     ],
 )
+@pytest.mark.release
 def test_bad_input_is_one_line(flags: list[str], code: int, line: str) -> None:
     done = subprocess.run(
         command(*flags), capture_output=True, text=True, check=False, timeout=60, env=python_environment()
@@ -217,6 +219,7 @@ def test_a_balance_that_does_not_last_is_a_failure(monkeypatch: pytest.MonkeyPat
     ("after", "fails"), [("start", "load"), ("load", "replication"), ("replication again", "scale out")]
 )
 @pytest.mark.in_ci_with(after=["load"])
+@pytest.mark.release
 def test_pd_dies(monkeypatch: pytest.MonkeyPatch, after: str, fails: str) -> None:
     """The step that needs PD fails and is the last one. All processes are stopped."""
     pids: dict[int, str] = {}

@@ -87,6 +87,7 @@ ALWAYS = {
     ],
 )
 @pytest.mark.in_ci_with(step=["start", "load", "clean up"])
+@pytest.mark.release
 def test_a_signal_as_a_step_begins(step: str, number: int, tmp_path: Path) -> None:
     note = tmp_path / "pids"
     flags = ["--backend", "minicluster", "--records", "50", "--more-records", "5000", "--region-split-size", "1MB"]
@@ -127,6 +128,7 @@ def seen_by_pd(pd: PdHttp) -> bool:
     ],
 )
 @pytest.mark.usefixtures("quick")
+@pytest.mark.release
 def test_a_store_dies(after: str, fails: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """With three stores, replicas are missing. With five, another store replaces it. No record is lost."""
     killed: list[int] = []
@@ -155,6 +157,7 @@ def test_a_store_dies(after: str, fails: str, monkeypatch: pytest.MonkeyPatch) -
 
 
 @pytest.mark.usefixtures("quick")
+@pytest.mark.release
 def test_stores_that_do_not_come(tmp_path: Path) -> None:
     folder = make_binaries(tmp_path / "bin")
 
@@ -169,6 +172,7 @@ def test_stores_that_do_not_come(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("quick")
+@pytest.mark.release
 def test_too_few_regions_are_told_without_waiting_for_the_timeout() -> None:
     proof = walk(plan(spec=Spec(backend="minicluster"), more_records=50))
     assert proof.steps[-1].name == "scale out", proof.error

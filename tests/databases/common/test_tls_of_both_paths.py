@@ -136,6 +136,7 @@ async def seen_of(connect, database, properties, seen):
 
 
 @pytest.mark.parametrize(("database", "settings", "expected"), FORMS, ids=[f"{form[0]} {form[1]}" for form in FORMS])
+@pytest.mark.long
 def test_both_paths_send_and_refuse_the_same(database, settings, expected, certificates, monkeypatch):
     async def without_token(*_):
         return ""

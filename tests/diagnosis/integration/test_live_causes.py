@@ -70,6 +70,7 @@ def test_hot_keys(stores):
 
 
 @pytest.mark.real
+@pytest.mark.release
 def test_a_paused_store(stores):
     serving = {store for window in run(stores, "workloadc", 0.5).windows for store in window.stores}
     leader = min(serving)
@@ -96,7 +97,7 @@ def test_it_can_be_switched_off(stores):
     assert run(stores, "workloadc", 0.1, diagnosis=False).diagnosis is None
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_the_diagnosis_of_workers_covers_all_shards(stores):
     summary = ycsbpy.run("workloadc", operationcount=800, threadcount=16, target=200, workers=2, **on(stores))
     assert summary.diagnosis.breakdowns[0].count == 800
@@ -116,7 +117,7 @@ class Once(Silent):
             self._action = None
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("fault", [signal.SIGSTOP, signal.SIGKILL])
 @pytest.mark.in_ci_with(fault=[signal.SIGSTOP])
 def test_each_operation_that_waits_for_a_lost_store_counts_once(fault):

@@ -81,6 +81,7 @@ def test_a_warning_of_all_runs_is_shown_once(cluster, tmp_path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize(("name", "code"), [("KILL", -signal.SIGKILL), ("INT", 130)])
+@pytest.mark.in_ci_with(name=["KILL"])
 def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
     before = f"echo $SWEEP_THREADCOUNT >> seen; if [ $(wc -l < seen) = 2 ]; then kill -{name} $PPID; sleep 1; fi"
     command = [
@@ -103,7 +104,7 @@ def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
     assert not exists(cluster, table)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
     from ycsbpy.minicluster import NullCluster
 

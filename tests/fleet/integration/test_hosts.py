@@ -102,6 +102,7 @@ def hosts(tmp_path: Path) -> Iterator[Hosts]:
         yield hosts
 
 
+@pytest.mark.release
 def test_hosts_share_a_load_and_a_run(hosts: Hosts, tmp_path: Path) -> None:
     reports = [tmp_path / f"{number}.json" for number in range(HOSTS)]
     start = int(time.time()) + 15

@@ -67,6 +67,7 @@ def _without_dask(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.release
 def test_they_run_the_code_of_a_notebook():
     done = subprocess.run([sys.executable, "-c", NOTEBOOK], check=False, timeout=WITHIN_S, **PIPES)
     assert (done.stdout, done.stderr) == ("{'True': 10}\n2\n", "")

@@ -103,6 +103,7 @@ def run(stores: NullCluster, workers: str, observer: Any = None, **properties: A
     return perform(Job.of("run", "tikv", config), observer=observer, how=on_workers(workers))
 
 
+@pytest.mark.release
 def test_workers_share_a_run(stores: NullCluster, dask: DaskCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with monkeypatch.context() as later:
         later.setattr("ycsbpy.fleet.dask_workers.__version__", "99.0")
@@ -118,6 +119,7 @@ def test_workers_share_a_run(stores: NullCluster, dask: DaskCluster, monkeypatch
     assert "Started late" not in [problem.title for problem in document.headlines]
 
 
+@pytest.mark.release
 def test_a_log_has_all_operations(stores: NullCluster, dask: DaskCluster, tmp_path: Path) -> None:
     """Also those after the last full second, and those of a run that has no full second."""
     for count in (300, 4500):
@@ -129,6 +131,7 @@ def test_a_log_has_all_operations(stores: NullCluster, dask: DaskCluster, tmp_pa
         assert sum(histogram.get_total_count() for histogram in logged) == count
 
 
+@pytest.mark.release
 def test_the_others_continue_if_a_worker_dies(stores: NullCluster, dask: DaskCluster) -> None:
     document = run(stores, dask.address, When(2000, dask.workers[0].kill), operationcount=30_000)
     phase = document.phases[0]
@@ -159,6 +162,7 @@ def test_the_workers_are_free_again_after_their_client_is_killed(stores, dask):
     assert run(stores, dask.address, operationcount=300).phases[0].accounting.ok == 300
 
 
+@pytest.mark.release
 def test_what_was_measured_is_reported_if_the_scheduler_dies(stores: NullCluster, dask: DaskCluster) -> None:
     document = run(stores, dask.address, When(2000, dask.scheduler.kill), operationcount=0, maxexecutiontime=600)
     phase = document.phases[0]

@@ -209,6 +209,7 @@ def replaced(text: str, cluster: MiniCluster, folder: Path) -> str:
 
 
 @pytest.mark.parametrize("block", RUN, ids=lambda block: f"{block.page}:{block.line}")
+@pytest.mark.release
 def test_commands(block: Block, loaded: MiniCluster, folder: Path) -> None:
     shell = SHELLS[block.language]
     if shutil.which(shell[0]) is None:
@@ -234,6 +235,7 @@ def shorter(text):
 
 
 @pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/scenarios.md"}))
+@pytest.mark.release
 def test_commands_on_database_servers(page, shared_servers, folder):
     to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
     for name, source in to_save.findall((PROJECT / page).read_text()):
@@ -263,6 +265,7 @@ def test_properties_are_ones_that_there_are(block: Block, tmp_path: Path) -> Non
     assert load_config(user_file=tmp_path / "block").non_default()
 
 
+@pytest.mark.release
 def test_the_library_page_in_a_notebook(folder: Path) -> None:
     """Its blocks go on from each other, on a thread whose event loop runs."""
     needed = {"to_pandas": "pandas", "plot()": "matplotlib"}

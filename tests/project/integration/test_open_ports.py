@@ -133,6 +133,7 @@ def opened(words, folder, metrics_port):
 
 
 @pytest.mark.parametrize("line", LINES)
+@pytest.mark.release
 def test_a_command_opens_what_the_page_says(line, tmp_path):
     (tmp_path / "trace.csv").write_text("key,op,size\na,SET,10\n")
     ycsbpy.run("workloada", database="memory", recordcount=10, operationcount=10, save=tmp_path / "result.json")

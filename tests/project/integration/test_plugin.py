@@ -77,6 +77,7 @@ def test_both_are_offered(installed: dict[str, str]) -> None:
     assert 'did you mean "example-sessions"?' in unknown.stderr
 
 
+@pytest.mark.release
 def test_the_driver_keeps_the_contract(installed: dict[str, str], tmp_path: Path) -> None:
     done = run(installed, "pytest", "-q", "-p", "no:cacheprovider", "--rootdir", str(tmp_path), str(EXAMPLE / "tests"),
                cwd=tmp_path)  # fmt: skip

@@ -127,7 +127,7 @@ def test_without_rocksdb_the_data_are_refused_and_untouched(tmp_path, monkeypatc
     assert contents(data) == contents(original)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_playground_on_sqlite_also_opens_where_rocksdb_is_installed(tmp_path, monkeypatch):
     with monkeypatch.context() as first_start:
         hide_rocksdb(first_start, tmp_path)

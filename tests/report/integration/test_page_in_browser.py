@@ -146,6 +146,7 @@ def swept(tmp_path: Path) -> str:
 
 
 @pytest.mark.parametrize("page", ["comparison", "swept"])
+@pytest.mark.release
 def test_labels_of_axes_are_whole(page: str, request: pytest.FixtureRequest) -> None:
     address = request.getfixturevalue(page)
 
@@ -157,6 +158,7 @@ def test_labels_of_axes_are_whole(page: str, request: pytest.FixtureRequest) -> 
 
 
 @pytest.mark.parametrize("page", ["address", "comparison", "swept"])
+@pytest.mark.release
 def test_a_phone_shows_everything_within_its_width(page: str, request: pytest.FixtureRequest) -> None:
     address = request.getfixturevalue(page)
 

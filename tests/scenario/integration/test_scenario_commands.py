@@ -173,7 +173,7 @@ def test_light_code_is_no_problem_for_a_database_in_the_same_thread():
     assert ycsbpy.run(scenario, database="memory", duration="500ms").problems == ()
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
     file = tmp_path / "gone.py"
     file.write_text(shipped_models()["economy"].read_text() + "import pathlib\npathlib.Path(__file__).unlink(True)\n")
@@ -185,7 +185,7 @@ def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
     assert summary.calls["transfer"].transactions == summary.by_kind["transfer"].ok
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_chaos_runs_the_checks():
     line = "chaos economy --backend minicluster --seconds 5 --records 10 --threads 4 --seed 1 -p target=60"
     assert "total_is_unchanged holds" in invoke(line)
@@ -199,7 +199,7 @@ def test_chaos_does_not_break_pessimistic_transactions(playground_flags):
     assert "txn_aborted" not in output
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     page = (Path(__file__).parents[3] / "docs" / "keys.md").read_text()

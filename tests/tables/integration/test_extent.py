@@ -39,6 +39,7 @@ def test_added_records_count(table, by):
         ycsbpy.run(properties=table, **READS, recordcount=41)
 
 
+@pytest.mark.release
 def test_each_run_deletes_the_oldest_remaining_records(table):
     ycsbpy.load(properties=table, recordcount=40)
     first, end = 0, 40

@@ -69,7 +69,7 @@ def test_the_parts_of_the_time_add_up_to_the_service_time(cluster, kind):
         assert sum(parts) == summary.series[name].service.sum_ns
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_followers_serve_reads():
     with MiniCluster(stores=3) as cluster:
         table = new_table(cluster, dataintegrity=True)

@@ -64,6 +64,7 @@ def test_a_healthy_run_has_lost_no_connection(server, table, engine):
 
 @both_paths
 @pytest.mark.in_ci_with(server=FIVE_DATABASES)
+@pytest.mark.release
 def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, server.frozen():
@@ -76,6 +77,7 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
 
 @both_paths
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
+@pytest.mark.release
 def test_one_master_that_stops_is_named_and_the_others_have_not_stopped(table, engine, fault, tmp_path):
     path = tmp_path / "run.json"
     patient = {"redis.read_timeout": "6s", "redis.dial_timeout": "6s"}
@@ -112,6 +114,7 @@ def assert_is_alive(path):
 
 @both_paths
 @on(MariaDB, PostgreSQL)
+@pytest.mark.release
 def test_a_server_with_a_locked_table_has_not_stopped(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, locked(server, table):
@@ -120,6 +123,7 @@ def test_a_server_with_a_locked_table_has_not_stopped(server, table, engine, tmp
 
 
 @both_paths
+@pytest.mark.release
 def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_path):
     path, properties = tmp_path / "run.json", {"table": table, **RECORDS}
     with SessionPgBouncer() as pooler:
@@ -145,6 +149,7 @@ def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_pa
 
 @both_paths
 @pytest.mark.in_ci_with(server=FIVE_DATABASES)
+@pytest.mark.release
 def test_operations_that_the_user_gives_up_lose_no_connection(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, target=0, operationcount=10**9) as run:
@@ -158,6 +163,7 @@ def test_operations_that_the_user_gives_up_lose_no_connection(server, table, eng
 
 @both_paths
 @pytest.mark.in_ci_with(server=[*FIVE_DATABASES, RedisCluster])
+@pytest.mark.release
 def test_connections_that_were_made_again_are_counted(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=0) as run:
@@ -172,6 +178,7 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
 @both_paths
 @pytest.mark.parametrize("target", [400, 20])
 @pytest.mark.in_ci_with(target=[20])
+@pytest.mark.release
 def test_an_instance_that_dies_is_named(table, engine, target, tmp_path):
     """At the low rate, the other instance's connections are enough, so no call asks for a new one."""
     path = tmp_path / "run.json"

@@ -62,6 +62,7 @@ def remove(server, table, numbers):
     blind_batches={"batch.size": 7, "blindupdates": True},
 )
 @pytest.mark.sanitized
+@pytest.mark.each_value_once
 def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, settings):
     scans = {"scanproportion": 1, "maxscanlength": 5} if server.scans and "batch.size" not in settings else {}
     outcomes, tables = [], []

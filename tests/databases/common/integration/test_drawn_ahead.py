@@ -129,12 +129,14 @@ def test_both_paths_leave_the_same_table_and_counts(server, table):
 
 
 @on(*(kind for kind in SERVERS if kind is not RedisCluster), TIKV)
+@pytest.mark.release
 def test_both_paths_agree_on_batches(server, table):
     compare_paths(server, table, 3)
 
 
 @pytest.mark.real
 @pytest.mark.parametrize("batch", [1, 3])
+@pytest.mark.release
 def test_both_paths_agree_in_transactions(tikv_clusters, table, batch):
     with tikv_clusters.shared("txn") as cluster:
         properties = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "diagnosis": False}

@@ -287,6 +287,7 @@ def test_a_mistake_in_on_connect_is_named_before_the_run(server):
 
 
 @on(PostgreSQL, PgBouncer)
+@pytest.mark.release
 def test_on_connect_gets_a_warning_behind_a_pooler(server):
     scenario = ycsbpy.Scenario("pooled")
 

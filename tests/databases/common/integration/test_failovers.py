@@ -64,6 +64,7 @@ def set_read_only(server, is_on):
 
 @both_paths
 @on(MariaDB, PostgreSQL, Redis)
+@pytest.mark.release
 def test_a_server_that_stays_read_only_gets_few_new_connections(server, table, engine, tmp_path, request):
     """The number of rounds is bounded by the time, so a slow machine has more of them, but never one for each write."""
     login = {}
@@ -88,6 +89,7 @@ def test_a_server_that_stays_read_only_gets_few_new_connections(server, table, e
 
 @both_paths
 @on(RedisCluster)
+@pytest.mark.release
 def test_the_node_of_a_cluster_that_drops_its_connections_is_named(server, table, engine, tmp_path):
     port, path = server.ports[1], tmp_path / "run.json"
     invoke(server, "load", table=table, **RECORDS)

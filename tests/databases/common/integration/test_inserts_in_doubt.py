@@ -60,6 +60,7 @@ def test_inserts_that_were_not_acknowledged_are_in_doubt(server, table):
 
 @on(Redis)
 @pytest.mark.parametrize("engine", ["native", "python"])
+@pytest.mark.release
 def test_runs_delete_their_way_through_a_gap(server, table, engine):
     run_with_failures(server, table, range(110, 1110), operationcount=1100)
     deletes = {"table": table, "readproportion": 0, "updateproportion": 0, "deleteproportion": 1, "engine": engine}

@@ -126,6 +126,7 @@ def test_what_calls_on_keys_cannot_be_combined_with_is_refused(server, table, sc
 
 
 @on(PostgreSQL, Etcd)
+@pytest.mark.release
 def test_settings_for_tikv_are_honoured_or_named(server, table):
     def warnings(**properties):
         return said(server, "run -P economy --dry-run", table=table, **properties)
@@ -147,6 +148,7 @@ def test_a_result_lists_no_type_of_data_that_the_user_has_not_chosen(server, tab
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_sweep_runs_one_scenario_on_tikv_and_on_a_server(server, tikv_clusters, tmp_path):
     with tikv_clusters.shared("txn") as cluster:
         sweep = f"sweep -P filesystem --vary database=tikv,pg --pd {cluster.pd_address} --out {tmp_path}"

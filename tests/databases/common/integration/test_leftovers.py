@@ -109,6 +109,7 @@ def test_statements_in_the_queue_of_a_pooler_end_too(server, table):
 @on(PostgreSQL, MariaDB, SetOfOne)
 @pytest.mark.each_value_once
 @pytest.mark.parametrize("engine", ["native", "python"])
+@pytest.mark.release
 def test_statements_end_after_the_second_signal(server, table, engine):
     patience = dict.fromkeys(server.impatient, 300)
     settings = {"table": table, "engine": engine, "threadcount": 2, "operationcount": 2, **ONLY_UPDATES, **patience}
@@ -123,6 +124,7 @@ def test_statements_end_after_the_second_signal(server, table, engine):
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_check_ends_after_sigterm(server, table, tmp_path):
     path = tmp_path / "slow.py"
     check = f"@s.check\nasync def waits(db):\n    await db.sql('SELECT pg_sleep(300) AS {table}')\n"
@@ -135,6 +137,7 @@ def test_a_check_ends_after_sigterm(server, table, tmp_path):
 
 
 @on(PostgreSQL, MariaDB, SetOfOne)
+@pytest.mark.release
 def test_a_statement_ends_as_soon_as_the_scenario_gives_it_up(server, table):
     seen = []
 

@@ -105,6 +105,7 @@ def test_resume_searches_before_a_note_that_has_outlived_its_records(server, tab
 
 @on(Redis)
 @pytest.mark.parametrize("shards", [["0/3", "1/3", "2/3"], ["0/1"]], ids=["each shard", "all at once"])
+@pytest.mark.release
 def test_resume_fills_the_holes_of_shards(server, table, shards):
     for shard in range(3):
         invoke(server, f"load --seed 1 --shard {shard}/3", table=table, **SHAPE, **{"batch.size": 7})

@@ -116,6 +116,7 @@ def assert_is_whole(server, shop, tmp_path):
 
 
 @on_all
+@pytest.mark.in_ci_with(server=[TIKV, MariaDB, Redis])
 def test_resume_goes_on_after_a_failure_in_each_part(server, shop, tmp_path, monkeypatch):
     for flag, place in (("", "parent 7"), ("--resume", "child 300"), ("--resume", "after_load")):
         monkeypatch.setenv("FAIL_AT", place)
@@ -127,7 +128,7 @@ def test_resume_goes_on_after_a_failure_in_each_part(server, shop, tmp_path, mon
 
 
 @on_all
-@pytest.mark.in_ci_with(server=[None, PostgreSQL])
+@pytest.mark.in_ci_with(server=[MariaDB])
 def test_workers_wait_for_each_other(server, shop, tmp_path, monkeypatch):
     monkeypatch.setenv("FAIL_AT", "parent 7")
     assert "child:" not in said(server, f"load {shop} --workers 2 --threads 4", 1)
@@ -150,6 +151,7 @@ def test_a_load_that_is_killed_in_after_load_is_not_complete(server, shop, tmp_p
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_results_count_records(server, shop, tmp_path):
     report = tmp_path / "load.json"
     output = said(server, f"load {shop} --json {report} --target 100000", recordcount=1001)
@@ -161,6 +163,7 @@ def test_results_count_records(server, shop, tmp_path):
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_continued_load_counts_only_the_records_that_it_writes(server, shop, monkeypatch):
     monkeypatch.setenv("FAIL_AT", "child 300")
     assert "Count: 620," in said(server, f"load {shop}", 1, **{"batch.size": 10})
@@ -183,6 +186,7 @@ def test_resume_refuses_what_would_break_the_order(server, table, shop, tmp_path
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_load_with_one_step_is_continued_as_the_first_of_several(server, table, shop, tmp_path, monkeypatch):
     file = tmp_path / "shop.py"
     several = file.read_text().replace("(count=lambda parents: parents)", "").replace("draw, parents)", "draw)")
@@ -197,6 +201,7 @@ def test_a_load_with_one_step_is_continued_as_the_first_of_several(server, table
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_sweep_loads_anew_for_each_count(server, shop, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     output = said(server, f"sweep {shop} --repeat 1 --vary parents=2,3", operationcount=5, recordcount=10)

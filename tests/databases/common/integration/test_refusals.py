@@ -130,6 +130,7 @@ def refusal(place, command):
 
 
 @on_all
+@pytest.mark.release
 def test_refusals_that_need_no_server(loaded, monkeypatch):
     before = contents(loaded)
     with monkeypatch.context() as patch:
@@ -185,6 +186,7 @@ def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loade
 
 @pytest.mark.parametrize("flags", ["", "-p dropdata=true", "-p dropdata=true -p engine=python"])
 @on(MariaDB, PostgreSQL)
+@pytest.mark.release
 def test_a_load_with_too_many_clients_changes_nothing(server, loaded, monkeypatch, flags):
     """The other databases take thousands of clients."""
     before, written = contents(loaded), writes_to_catalogs(monkeypatch)
@@ -245,6 +247,7 @@ def test_a_dry_run_names_the_server(loaded, server):
 )
 @on_all
 @pytest.mark.each_value_once
+@pytest.mark.release
 def test_the_driver_is_opened_once(loaded, monkeypatch, command):
     opened = opens(loaded, monkeypatch)
     invoke(loaded, command)

@@ -22,6 +22,7 @@ def test_its_rows_are_checked_updated_and_dropped_here(server, table):
 
 @on(*ROWS_ON)
 @pytest.mark.parametrize("engine", ["native", "python"])
+@pytest.mark.release
 def test_the_same_rows_are_loaded_here(server, table, engine):
     invoke(server, "load -P workloada", table=table, engine=engine, **AS_GO_YCSB)
     assert rows_on(server, table).read() == recorded(server.name)["rows"]

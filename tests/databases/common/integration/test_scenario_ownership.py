@@ -153,6 +153,7 @@ def test_keys_can_be_dropped_after_redis_has_lost_the_notes(server, table):
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_parameter_of_the_schema_belongs_to_the_description(server, table, file):
     assert "warning" not in said(server, f"load {file}", index=False)
     assert "warning" not in said(server, f"run {file}", operationcount=1)

@@ -81,6 +81,7 @@ def test_a_user_without_privileges_learns_of_locks_on_rows_but_not_their_holder(
 
 
 @on(SlowRedis)
+@pytest.mark.release
 def test_the_counters_of_a_run_with_workers_cover_all_shards(loaded):
     result = loaded.run(**CALM, workers=2)
     assert counters_of(result.diagnosis).of("requests") > result.accounting.done / 2
@@ -88,6 +89,7 @@ def test_the_counters_of_a_run_with_workers_cover_all_shards(loaded):
 
 
 @on(*SLOW_DISKS)
+@pytest.mark.release
 def test_a_restart(server, loaded):
     command = "run --duration 2m --target 50 --allow-errors 100%"
     with started(server, command, table=loaded.name, operationcount=0, **READS) as process:
@@ -132,6 +134,7 @@ def test_a_server_that_is_silent_at_the_end_costs_one_note(server, loaded, tmp_p
     indirect=["server"],
     ids=["mariadb", "postgresql", "redis"],
 )
+@pytest.mark.release
 def test_the_settings_that_decide_what_a_write_costs(server, loaded, change, undo, settings):
     tell = server.sql if hasattr(server, "sql") else lambda command: server.cli(*command.split())
     tell(change)
@@ -147,6 +150,7 @@ def test_the_write_concern_decides_what_a_write_costs(server, loaded):
     assert write_text(setup) == "acknowledged before a sync, on one server (w=1, journal=false)"
 
 
+@pytest.mark.release
 def test_etcd_without_syncs():
     class Unsafe(Etcd):
         def commands(self):

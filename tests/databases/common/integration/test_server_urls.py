@@ -76,6 +76,7 @@ def test_the_commands_take_a_url(secured, table, command, tmp_path):
 
 
 @on_one
+@pytest.mark.release
 def test_python_takes_a_url(secured, table, tmp_path):
     place = {"database": url_of(secured), "table": table}
     assert ycsbpy.load("workloada", recordcount=20, **place).accounting.ok == 20
@@ -87,7 +88,7 @@ def test_python_takes_a_url(secured, table, tmp_path):
     assert_no_password(tmp_path, repr(summary), str(swept))
 
 
-@pytest.mark.long
+@pytest.mark.release
 @on_one
 def test_workers_get_the_password(secured, table, command, tmp_path):
     line = f"load {{}} -P workloada -p recordcount=20 --threads 2 --workers 2 --table {table} --json load.json"
@@ -96,6 +97,7 @@ def test_workers_get_the_password(secured, table, command, tmp_path):
 
 
 @on_one
+@pytest.mark.release
 def test_a_sweep_varies_urls(secured, command, tmp_path):
     line = "sweep -P workloada -p recordcount=20 -p operationcount=20 --vary database=memory,{}"
     outputs = [command(line, url_of(secured)) for _ in range(2)]

@@ -58,6 +58,7 @@ def running(etcd, folder, **properties):
 
 @pytest.mark.parametrize("threads", [1, 2])
 @pytest.mark.each_value_once
+@pytest.mark.release
 def test_members_get_even_load(members, table, engine, threads):
     properties = {**on_all(members, table), "engine": engine, "native.threads": threads}
     invoke(members[0], "load", **properties)
@@ -109,6 +110,7 @@ def test_our_own_reads_ask_the_leader_whatever_the_workload_does(members, table,
         assert stale_reads() == 0
 
 
+@pytest.mark.release
 def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):
     properties = {
         "table": table,
@@ -127,6 +129,7 @@ def test_no_operation_fails_when_its_token_ends(table, engine, tmp_path):
     assert not summaries[0].errors
 
 
+@pytest.mark.release
 def test_a_write_needs_a_majority_whose_syncs_are_known_only_if_all_members_are_named(members, table, engine):
     told = invoke(members[0], "load", table=table, recordcount=10, engine=engine).output
     assert "acknowledged before or after a sync, on 2 of 3 replicas" in told

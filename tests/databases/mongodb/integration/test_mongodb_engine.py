@@ -40,6 +40,7 @@ def commands_about(table, proxy):
     return counts
 
 
+@pytest.mark.release
 def test_both_paths_send_the_same_commands(table):
     mix = {f"{kind}proportion": 1 for kind in ("read", "update", "insert", "readmodifywrite", "delete")}
     shape = {"fieldcount": 2, "fieldlength": 4, "seed": 3, "valueseed": 0, "allowmisses": "100%"}
@@ -60,6 +61,7 @@ def test_both_paths_send_the_same_commands(table):
             assert sent[0] == sent[1]
 
 
+@pytest.mark.release
 def test_results_and_batches_may_be_larger_than_one_message(mongodb, client, table):
     properties = {**mongodb.properties, "engine": "native", "fieldlength": 100_000, "dataintegrity": True}
     for _ in range(2):
@@ -75,6 +77,7 @@ def test_results_and_batches_may_be_larger_than_one_message(mongodb, client, tab
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-1", "SCRAM-SHA-256"])
 @pytest.mark.parametrize("is_named", [False, True])
+@pytest.mark.release
 def test_a_login_in_the_url(mongodb, client, table, mechanism, is_named):
     roles = [{"role": "readWrite", "db": "ycsb"}]
     client.people.command("createUser", f"{table},=é", pwd="pä\u00adss", roles=roles, mechanisms=[mechanism])
@@ -118,6 +121,7 @@ def members():
 
 
 @pytest.mark.parametrize("option", ["readPreference=secondary", "readConcernLevel=majority"])
+@pytest.mark.release
 def test_our_own_reads_see_writes_that_the_secondaries_lack(members, table, option):
     primary = primary_of(members)
     first, second = (member for member in members if member is not primary)
@@ -151,6 +155,7 @@ def test_our_own_reads_see_writes_that_the_secondaries_lack(members, table, opti
         ("&w=majority&journal=false", (True, 2, 3)),
     ],
 )
+@pytest.mark.release
 def test_the_write_concern_decides_what_a_write_costs(members, table, options, cost):
     primary_of(members)
     url = f"mongodb://{','.join(member.address for member in members)}/?replicaSet=set{options}"
@@ -170,6 +175,7 @@ def test_a_write_concern_that_cannot_be_met_is_refused(members, table, copies, r
 @pytest.mark.parametrize("engine", PATHS)
 @pytest.mark.parametrize("fault", ["step down", "killed"])
 @pytest.mark.each_value_once
+@pytest.mark.in_ci_with(engine=["native"], fault=["step down"])
 def test_a_load_follows_the_primary_and_loses_no_acknowledged_write(members, table, engine, fault):
     primary = primary_of(members)
     url = f"mongodb://{','.join(member.address for member in members)}/?replicaSet=set&w=majority"
@@ -190,6 +196,7 @@ def test_a_load_follows_the_primary_and_loses_no_acknowledged_write(members, tab
 
 
 @pytest.mark.parametrize("engine", PATHS)
+@pytest.mark.release
 def test_a_secondary_is_read_but_not_written_directly(members, table, engine):
     primary = primary_of(members)
     secondary = next(member for member in members if member is not primary)

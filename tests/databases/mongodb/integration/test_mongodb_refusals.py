@@ -1,5 +1,6 @@
 """A user needs only the privileges that the manual lists, and what cannot work is refused before the first write."""
 
+import pytest
 from serverkit import invoke
 from servers import PASSWORD
 
@@ -13,6 +14,7 @@ def user_with(client, table, actions, more=()):
     return {"mongodb.username": name, "table": table, "recordcount": 20}
 
 
+@pytest.mark.release
 def test_rights_on_the_database_of_the_url_are_enough(mongodb, client, table):
     client.app.command("createUser", table, pwd="secret", roles=["readWrite"])
     url = f"mongodb://{table}:secret@{mongodb.address}/app"
@@ -30,6 +32,7 @@ def test_the_unused_database_of_the_url_is_named(mongodb, client, table):
     assert client.ycsb[table].count_documents({}) == 5
 
 
+@pytest.mark.release
 def test_each_command_needs_only_its_privileges(mongodb, client, table):
     invoke(mongodb, "load", **user_with(client, table, ["insert"]))
     reader = user_with(client, table, ["find"])
@@ -60,6 +63,7 @@ def test_a_view_and_a_write_concern_for_replicas_are_refused(mongodb, client, ta
     assert not client.ycsb["ycsbpy.tables"].count_documents({"_id.table": table})
 
 
+@pytest.mark.release
 def test_the_largest_record_is_loaded_and_a_larger_one_is_refused(mongodb, table):
     properties = {"table": table, "recordcount": 1, "fieldcount": 16, "dropdata": True}
     invoke(mongodb, "load", fieldlength=2**20 - 20, **properties)

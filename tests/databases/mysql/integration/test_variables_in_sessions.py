@@ -60,7 +60,7 @@ def test_a_sweep_checks_all_values_first_and_reports_them(server, table, tmp_pat
 
 
 @on(MariaDB)
-@pytest.mark.long
+@pytest.mark.release
 def test_variants_with_variables_in_the_database_name_take_turns_with_their_tables(server, table, tmp_path):
     scenario, seen = ycsbpy.Scenario(table, tables=[table]), []
 

@@ -81,6 +81,7 @@ def test_the_session_gets_the_options_of_the_url(server, table, engine, monkeypa
     [("?sslmode=prefer", "hostssl", "false"), ("", "hostnossl", "true")],
     ids=["prefer", "unset"],
 )
+@pytest.mark.release
 def test_a_server_that_refuses_one_choice_about_tls_gets_the_other(secured, table, engine, options, rejected, uses_tls):
     add_witness(secured, table, "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
     secured.sql(f"CREATE USER {table} SUPERUSER")
@@ -124,6 +125,7 @@ def test_a_login_that_is_not_allowed_is_refused(server, table):
 
 @on(WithStandby)
 @both_paths
+@pytest.mark.release
 def test_the_host_that_writes_is_found(server, table, engine):
     with reserved_port() as dead:
         hosts = f"127.0.0.1:{dead},{server.standby.address},{server.address}"
@@ -155,6 +157,7 @@ def test_checks_read_the_primary_among_hosts_that_share_the_load(server, table):
 
 
 @on(WithStandby)
+@pytest.mark.release
 def test_checks_read_the_primary_behind_pgpool(server, table):
     with Pgpool(server) as pgpool, server.standby.lagging():
         load(f"postgres://{pgpool.address}/postgres", table, "auto")

@@ -104,7 +104,7 @@ def test_calls_follow_a_slot_while_it_moves(redis_cluster):
         all_works(b"moved")
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_replica_takes_over(table):
     keys = [b"%d" % number for number in range(20)]
     with RedisWithReplica() as cluster, impatient_session_on(cluster, table) as session:

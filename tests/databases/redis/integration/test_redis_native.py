@@ -53,6 +53,7 @@ def test_a_unix_socket_with_a_user_and_a_numbered_database(redis, table):
 
 @pytest.mark.parametrize("datatype", ["hash", "string"])
 @on(RedisCluster, fixture="secured")
+@pytest.mark.release
 def test_a_cluster_with_tls_gets_each_key_at_its_master(secured, table, datatype):
     for port in secured.ports:
         secured.cli("config", "resetstat", port=port)
@@ -101,7 +102,7 @@ def ended(run, report):
     return summary.accounting
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("more", [{}, {"redis.datatype": "string"}, {"redis.pool_size": 0}], ids=str)
 def test_no_operation_fails_while_a_slot_moves(cluster, table, more, tmp_path):
     cli, table = cluster.cli, f"{{{table}}}"
@@ -126,7 +127,7 @@ def test_no_operation_fails_while_a_slot_moves(cluster, table, more, tmp_path):
     assert COMPLETE in invoke(cluster, "verify data", table=table, **more).stdout
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
 def test_a_run_goes_on_when_a_replica_takes_over(table, fault, tmp_path):
     with RedisWithReplica() as cluster:

@@ -315,7 +315,7 @@ def test_a_long_search_for_a_prefix_shows_progress(server, table, tmp_path, monk
     assert f"looking for keys of the prefix {table}: (none among about 2,000" in said(server, f"load -P {script}")
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize(
     "fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.release)], ids=["killed", "frozen"]
 )

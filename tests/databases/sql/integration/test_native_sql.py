@@ -44,6 +44,7 @@ def allow(server, user, method):
 
 @on(MariaDB, PostgreSQL)
 @pytest.mark.parametrize("settings", [{"scanproportion": 1}, {"batch.size": 5}], ids=["single", "batches"])
+@pytest.mark.release
 def test_both_paths_send_the_same_statements(server, table, settings):
     mix = {f"{kind}proportion": 1 for kind in ("read", "update", "insert", "readmodifywrite")}
     mix |= {"seed": 3, "valueseed": 0, "operationcount": 100, "readallfields": False, **settings}
@@ -68,6 +69,7 @@ def test_more_statements_than_a_connection_keeps(server, table):
 
 
 @on(MySQL, PostgreSQL)
+@pytest.mark.release
 def test_a_record_that_is_longer_than_a_packet(server, table):
     huge = {"recordcount": 1, "fieldcount": 2, "fieldlength": 9_000_000, "dataintegrity": True, "engine": "native"}
     work(ycsbpy.load, server, table, huge)

@@ -70,6 +70,7 @@ def test_a_subset_of_an_unfinished_load_is_refused(server):
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_a_second_load_adds_rows(server):
     load(server, "oltp", recordcount=3, dropdata=True)
     load(server, "oltp", recordcount=6, insertstart=3)

@@ -45,6 +45,7 @@ def user_with(server, name, rights, table):
     ("key", "field"),
     [("CHAR(64)", "CHAR(120)"), ("VARCHAR(30)", "TEXT"), ("BYTES", "BYTES"), ("VARCHAR(64)", "PADDED")],
 )
+@pytest.mark.each_value_once
 def test_columns_of_other_types_return_what_was_written(server, table, key, field):
     own = {"BYTES": "VARBINARY(100)", "PADDED": "BINARY(120)"}
     if server.database == "pg":
@@ -97,6 +98,7 @@ def test_a_unique_key_beside_another_primary_key(server, table):
 # -- names
 
 
+@pytest.mark.release
 def test_a_table_in_a_schema_with_its_notes(server, table):
     server.sql(f"CREATE SCHEMA {table}")
     invoke(server, "load", table=f"{table}.{table}", **SMALL)
@@ -114,6 +116,7 @@ def test_both_names_of_a_table_have_one_description(server, table):
     assert "12 of 12" in invoke(server, "verify data", table=f"{schema}.{table}").output
 
 
+@pytest.mark.release
 def test_a_table_with_a_dot_in_its_name_comes_before_a_schema(server, table):
     assert f"there is no schema {table}" in invoke(server, "load", table=f"{table}.t", **SMALL).stderr
     server.sql(f"CREATE SCHEMA {table}; CREATE TABLE {table}.t (YCSB_KEY VARCHAR(64) PRIMARY KEY, FIELD0 TEXT)")
@@ -143,6 +146,7 @@ def test_a_run_that_only_inserts_needs_no_table(server, table):
 # -- rights
 
 
+@pytest.mark.release
 def test_a_user_who_may_not_delete_loads_and_runs(server, table):
     invoke(server, "load", table=table, **SMALL)
     user = user_with(server, table, "SELECT, INSERT, UPDATE", table)
@@ -163,6 +167,7 @@ def test_a_user_who_may_only_read_and_insert_loads_once(server, table):
     assert "12 failed" in invoke(server, "load", 1, table=table, **SMALL, **user).stderr
 
 
+@pytest.mark.release
 def test_a_user_who_may_not_create_is_told_so(server, table):
     invoke(server, "load", table=table, **SMALL)
     user = user_with(server, table, "SELECT, INSERT, UPDATE", table)
@@ -201,6 +206,7 @@ def test_a_server_that_only_reads_is_refused_for_writes(server, table, request):
     ],
     ids=["wide", "wide and short", "wide and longer", "large batch"],
 )
+@pytest.mark.release
 def test_wide_records_and_large_batches_load(server, table, shape):
     invoke(server, "load -p dataintegrity=true", table=table, **shape)
     invoke(server, "verify data", table=table)
@@ -267,6 +273,7 @@ def update_in_turn(server, table, clients, updates, ways):
     ],
 )
 @on(MariaDB)
+@pytest.mark.release
 def test_instances_get_even_load(server, table, clients, updates):
     with ExitStack() as stack:
         instances = [stack.enter_context(balancer(server.port, word=IN_A_VALUE)) for _ in range(3)]
@@ -284,6 +291,7 @@ def test_instances_get_even_load(server, table, clients, updates):
     ],
 )
 @pytest.mark.each_value_once
+@pytest.mark.release
 def test_the_servers_behind_a_balancer_get_even_load(server, table, clients, updates):
     with balancer(server.port, ways=3, word=IN_A_VALUE) as front:
         update_in_turn(server, table, f"--target 100 {clients}", updates, server.properties_at(front.port))

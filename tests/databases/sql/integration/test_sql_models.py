@@ -59,6 +59,7 @@ def test_a_model_keeps_its_check_under_contention(server, model):
 
 @on(MariaDB, PostgreSQL)
 @pytest.mark.parametrize("model", STATEMENTS)
+@pytest.mark.each_value_once
 def test_each_test_sends_the_statements_of_its_original(server, model):
     load(server, model, recordcount=30, dropdata=True)
     for test, expected in STATEMENTS[model].items():
@@ -72,6 +73,7 @@ def test_each_test_sends_the_statements_of_its_original(server, model):
 
 @on(MariaDB, PostgreSQL)
 @pytest.mark.in_ci_with(server=[PostgreSQL])
+@pytest.mark.release
 def test_the_tables_of_oltp_follow_its_parameter(server):
     def tables():
         sql = "SELECT table_name FROM information_schema.tables WHERE table_name LIKE 'oltp%' ORDER BY 1"
@@ -87,6 +89,7 @@ def test_the_tables_of_oltp_follow_its_parameter(server):
 
 @on(PostgreSQL)
 @pytest.mark.parametrize("model", DAMAGE)
+@pytest.mark.release
 def test_the_released_models_are_loaded_in_shards(server, model):
     invoke(server, f"drop --yes -P {model}")
     for shard in ("0/2", "1/2"):
@@ -138,11 +141,13 @@ def test_statements_go_through_a_pooler(server):
 
 
 @on(MariaDB, PostgreSQL, fixture="secured")
+@pytest.mark.release
 def test_statements_go_through_tls(secured):
     use_tpcb(secured)
 
 
 @pytest.mark.parametrize("kind", [MariaDB, PostgreSQL], ids=lambda kind: kind.name)
+@pytest.mark.in_ci_with(kind=[MariaDB])
 def test_a_killed_server_leaves_the_books_in_order(kind):
     with kind() as server:
         invoke(server, "load -P tpcb", recordcount=100)
@@ -175,6 +180,7 @@ def test_the_file_of_statements_of_the_manual(server, tmp_path):
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_the_lesson_of_the_manual(server, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     lesson = MANUAL.read_text().partition("## The parts of a scenario")[0]

@@ -86,6 +86,7 @@ def test_a_table_of_somebody_else_is_neither_filled_nor_dropped(server, table, s
 
 
 @on_both
+@pytest.mark.release
 def test_a_mistake_in_the_schema_names_its_line_and_leaves_no_obstacle(server, shop):
     output = invoke(server, f"load {shop({'CREATE VIEW': 'CREATE VEIW'})}", 1).output
     assert "create has failed: shop.py:11: " in output
@@ -142,6 +143,7 @@ def test_inserts_are_merged_but_keep_their_order_and_their_last_id(server, table
 
 
 @on(PostgreSQL)
+@pytest.mark.release
 def test_workers_share_one_schema(server, table, shop):
     invoke(server, f"load {shop()} --workers 2 --threads 2")
     assert (count(server, f"{table}_order"), count(server, f"{table}_line")) == (600, 600)

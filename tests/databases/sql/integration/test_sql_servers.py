@@ -151,7 +151,7 @@ def test_an_interrupt_while_the_clients_of_a_load_connect_leaves_the_table(serve
     assert server.sql(f"SELECT COUNT(*) FROM {table}") == "3"
 
 
-@pytest.mark.long
+@pytest.mark.release
 @on(PostgreSQL)
 def test_workers_load_after_one_drop(server, table):
     invoke(server, "load", table=table, recordcount=50, fieldcount=1)

@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
@@ -28,6 +29,7 @@ def test_a_retry_adds_only_its_successful_statements(server, table):
 
 
 @on(MariaDB)
+@pytest.mark.release
 def test_a_sweep_reloads_only_after_a_test_that_changes_the_size(server, table, tmp_path):
     server.sql(f"CREATE DATABASE {table}")
     result = ycsbpy.sweep(

@@ -178,7 +178,7 @@ def test_a_transaction_whose_lock_was_lost_with_its_store_has_a_conflict(table, 
 
 
 @OURS
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("kind", "count", "key_bytes", "value_bytes"), [("raw", 10, 10, 1_000_000), ("txn", 550, 7277, 200)]
 )
@@ -227,6 +227,7 @@ def test_each_put_has_its_own_time_to_live(table, clusters):
 
 
 @pytest.mark.parametrize(("name", "kind"), [("python", "raw"), ("python", "txn"), ("tikv-client", "txn")])
+@pytest.mark.release
 def test_a_long_scan_asks_for_pages(table, name, kind, monkeypatch):
     if name == "tikv-client":
         pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
@@ -305,6 +306,7 @@ class Carts(ycsbpy.Workload):
 
 @OURS
 @pytest.mark.parametrize("kind", ["raw", "txn"])
+@pytest.mark.release
 def test_a_workload_may_have_any_field_names(clusters, name, kind):
     pd = clusters[kind].pd_address
     properties = {"tikv.pd": pd, "tikv.type": kind, "tikv.driver": name, "recordcount": 1, "operationcount": 1}

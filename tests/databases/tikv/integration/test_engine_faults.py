@@ -40,6 +40,7 @@ def cluster() -> Iterator[MiniCluster]:
     ],
 )
 @pytest.mark.each_value_once
+@pytest.mark.in_ci_with(fault=["a store is killed", "PD hangs"])
 def test_it_goes_on(cluster: MiniCluster, fault: str, *, txn: bool) -> None:
     if fault == "a store is cut off" and not can_cut_off():
         pytest.skip(f"dropping packets: {'the system does not allow it' if shutil.which('nft') else 'nft is missing'}")
@@ -61,7 +62,7 @@ def test_it_goes_on(cluster: MiniCluster, fault: str, *, txn: bool) -> None:
     assert ended.unknown <= lost_answers, load.summary.errors
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_slow_dns_delays_only_one_store() -> None:
     ended = slow_dns(rate=100, clients=100, hold_s=2).ended
     assert 0 < ended.failed < ended.ok

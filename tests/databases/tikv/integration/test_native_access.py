@@ -224,6 +224,7 @@ def test_a_rollback_removes_a_lock_that_was_still_on_its_way():
 
 
 @pytest.mark.parametrize("kind", ["raw", "txn"])
+@pytest.mark.release
 def test_null_stores_answer_all_calls_and_no_call_is_kept(kind):
     async def calls(db):
         assert len(await db.scan(b"a", b"", 3, reverse=True)) == 3

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import psutil
+import pytest
 from processes import until
 
 import ycsbpy
@@ -43,6 +44,7 @@ def memory() -> int:
     return int(psutil.Process().memory_info().rss)
 
 
+@pytest.mark.release
 def test_a_thousand_reconnects_leave_nothing_behind() -> None:
     with NullCluster(fieldcount=2, fieldlength=4, drop_after=DROP_AFTER) as cluster:
         run(cluster, 1_000)  # what is allocated once is allocated now

@@ -39,6 +39,7 @@ async def used(cluster: OnePhaseCluster, driver: str, **properties: Any) -> None
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.in_ci_with(driver=["native"])
 def test_tls(certificates: Path, driver: str) -> None:
     files = {name: certificates / f"{name}.pem" for name in ("ca", "server", "server-key", "client", "client-key")}
 
@@ -52,6 +53,7 @@ def test_tls(certificates: Path, driver: str) -> None:
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.in_ci_with(driver=["native"])
 def test_keyspaces(driver: str) -> None:
     prefix, number = b"x\x01\x02\x03", 0x010203
 

@@ -102,6 +102,7 @@ async def history_of(driver: Driver, table: str, unrest: Unrest) -> History:
     ],
 )
 @pytest.mark.each_value_once
+@pytest.mark.in_ci_with(name=["native"], changes=[6])
 def test_every_transaction_reads_one_snapshot(cluster: MiniCluster, name: str, kind: str, changes: int) -> None:
     table = f"{name}{kind}{changes}"
     properties = TWO_PHASES if name == "tikv-client" else {}
@@ -118,7 +119,7 @@ def test_raw_calls_are_not_isolated(cluster: MiniCluster) -> None:
     assert any(line.startswith("lost update") for line in violations(history.records))
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("kind", ["split", pytest.param("killed", marks=pytest.mark.release)])
 def test_a_batch_of_the_native_engine_appears_as_a_whole(
     cluster: MiniCluster, kind: str, monkeypatch: pytest.MonkeyPatch
