@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
 
-@pytest.mark.parametrize("seed", seeds(ci=1, release=6))
+@pytest.mark.parametrize("seed", seeds(6))
 @pytest.mark.release
 def test_a_cluster_grows_shrinks_and_loses_stores(seed: int) -> None:
     """Each command is checked: a majority is running, no store has two replicas, and the leader is not removed

@@ -108,7 +108,7 @@ def history_of(client: type[Client], seed: int) -> History:
     return history
 
 
-@pytest.mark.parametrize("seed", seeds(ci=10, release=30))
+@pytest.mark.parametrize("seed", seeds(30))
 @pytest.mark.release
 def test_every_transaction_reads_one_snapshot(seed: int) -> None:
     history = history_of(Client, seed)

@@ -12,6 +12,7 @@ import pytest
 
 EXCUSES = [
     "it needs a real TiKV",  # no package has one; .ci/real runs these tests
+    "it needs a real TiDB",  # the same
     "YCSBPY_GO_YCSB does not name go-ycsb",  # no package has it; other tests use rows that it has written
     "the system does not allow it",  # mounts, firewalls and network namespaces, in a container or without root
     "this driver ",  # the contract of drivers has a rule about something that the database does not have

@@ -16,7 +16,7 @@ from raft.simchecks import Violation
 from ycsbpy.minicluster.store.multiraft import MultiRaft
 
 
-@pytest.mark.parametrize("seed", seeds(ci=4, release=30))
+@pytest.mark.parametrize("seed", seeds(30))
 def test_many_seeds(seed: int) -> None:
     run(seed)
 

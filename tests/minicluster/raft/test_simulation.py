@@ -24,7 +24,7 @@ SEEDS = 5
 """In each group, which takes less than a second."""
 
 
-@pytest.mark.parametrize("group", seeds(ci=6, release=60))
+@pytest.mark.parametrize("group", seeds(60))
 def test_many_seeds(group: int) -> None:
     for seed in range(group * SEEDS, (group + 1) * SEEDS):
         run(seed)
