@@ -44,7 +44,8 @@ def test_run_loads_what_would_be_gone_first() -> None:
     result = invoke("run", "memory", "-P", "workloadc", "-p", "recordcount=50", "-p", "operationcount=200")
     assert result.exit_code == 0
     assert "TOTAL  - Takes(s): " in result.stdout
-    assert result.stderr.startswith("loading 50 records first, unmeasured\nOperations: 200 in ")
+    assert result.stderr.startswith("loading 50 records first, unmeasured\nOverall: mean ")
+    assert "\nOperations: 200 in " in result.stderr
 
 
 @pytest.mark.parametrize("workload", ["workloada", "workloadb", "workloadc", "workloadd", "workloade", "workloadf"])
