@@ -87,7 +87,7 @@ def test_a_login_in_the_url(mongodb, client, table, mechanism, is_named):
     assert work(ycsbpy.load, {"mongodb.url": url, "engine": "native"}, table).accounting.ok == 20
 
 
-def test_a_certificate_of_the_client_is_shown(mongodb, client, table, tmp_path):
+def test_a_certificate_of_the_client_is_shown(mongodb, table, tmp_path):
     both = tmp_path / "both.pem"
     both.write_bytes(b"".join((mongodb.certificates / f"client{end}.pem").read_bytes() for end in ("-key", "")))
 
