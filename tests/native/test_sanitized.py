@@ -1,7 +1,7 @@
 """Compiles the native test programs with sanitizers and runs them.
 
 They need the compiler that built the package (``$CXX`` or ``c++``) and the libraries of its sanitizers. Compiling takes
-most of their time, so few are optimised, and the gate builds only the two that guard acknowledged writes.
+most of their time, so few are optimised, and the gate builds only the one that guards acknowledged writes.
 ``.ci/run full`` builds all, and tests the whole engine with the memory sanitizers and poll(2).
 """
 
@@ -58,7 +58,7 @@ USES_OPENSSL = "#include <openssl/ssl.h>\nint main() { return SSL_CTX_new(TLS_cl
         pytest.param("native_integrity", THREADS, id="integrity-threads"),
     ],
 )
-@pytest.mark.in_ci_with(name=["native_counter", "native_integrity"], flags=[THREADS])
+@pytest.mark.in_ci_with(name=["native_integrity"], flags=[THREADS])
 def test_native(name: str, flags: tuple[str, ...]) -> None:
     if reason := unusable(*(flag for flag in flags if flag != TLS)):
         pytest.skip(f"{' '.join(flags)} does not work here: {reason}")

@@ -99,7 +99,7 @@ def test_text_is_utf8_but_lines_of_version_1_keep_their_bytes(read):
 @seed(1)
 @settings(max_examples=25, deadline=None)
 @given(key=st.binary() | st.text().map(str.encode), value=st.binary())
-@pytest.mark.long
+@pytest.mark.release
 def test_any_bytes_are_read_as_they_were_written(read, key, value):
     assert read(line_of(Operation(0, INSERT, key, values={"f": value}), None)) == [(INSERT, key, {"f": value})]
 

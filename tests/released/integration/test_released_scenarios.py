@@ -100,6 +100,7 @@ def run_verify_and_drop(address, model, verdict):
 
 @on_sql
 @pytest.mark.parametrize(("model", "verdict"), [("tpcb", "agree with 20 payments"), ("oltp", "all 40 rows")])
+@pytest.mark.each_value_once
 def test_a_loaded_model(restored, files, model, verdict):
     database = restored(model)
     assert "an earlier load" in command(database.address, f"load -P {model}", 2)
@@ -136,6 +137,7 @@ def test_a_killed_load_of_oltp_gets_the_rows_that_the_release_would_write(restor
 @pytest.mark.parametrize(
     ("model", "verdict"), [("tpcb", "agree with 15 payments"), ("oltp", "all 40 rows"), ("tpcc", "hold")]
 )
+@pytest.mark.each_value_once
 def test_a_model_of_the_later_release(restored, later_files, model, verdict):
     database = restored(model, later_files)
     run_verify_and_drop(database.address, model, verdict)
@@ -163,6 +165,7 @@ def test_a_killed_load_is_resumed_by_a_model_with_a_new_parameter(restored, tmp_
 
 
 @on_sql
+@pytest.mark.in_ci_with(kind=[MariaDB])
 def test_a_complete_load_in_steps_runs_and_is_replaced(restored, later_files):
     database, shop = restored("shop", later_files), later_files / "shop.py"
     assert "an earlier load" in command(database.address, f"load -P {shop}", 2)
@@ -181,6 +184,7 @@ def test_a_complete_load_in_steps_is_dropped(restored, later_files):
 
 @on_sql
 @pytest.mark.parametrize("name", ["shop-half", "shop-unindexed"])
+@pytest.mark.each_value_once
 def test_a_killed_load_in_steps_is_resumed(restored, later_files, name):
     database, shop = restored(name, later_files), later_files / "shop.py"
     assert "--resume" in command(database.address, f"run -P {shop} -p operationcount=5", 1)
@@ -193,6 +197,7 @@ def test_a_killed_load_in_steps_is_resumed(restored, later_files, name):
 
 @on_sql
 @pytest.mark.parametrize(("model", "verdict"), [("oltp", "all 40 rows"), ("tpcc", "hold")])
+@pytest.mark.each_value_once
 def test_a_model_of_0_6(restored, files_0_6, model, verdict):
     database = restored(model, files_0_6)
     baseline = files_0_6 / f"{database.server.name}.{model}.json"
@@ -235,6 +240,7 @@ def continue_sweep(database, folder):
 
 
 @on_sql
+@pytest.mark.in_ci_with(kind=[PostgreSQL])
 def test_a_killed_sweep_of_0_6_is_continued_and_drops_its_tables(restored, files_0_6):
     database = restored("oltp-sweep", files_0_6, "released_oltp_sweep")
     folder = files_0_6 / f"{database.server.name}.oltp.sweep"
@@ -244,6 +250,7 @@ def test_a_killed_sweep_of_0_6_is_continued_and_drops_its_tables(restored, files
 
 
 @on_sql
+@pytest.mark.in_ci_with(kind=[MariaDB])
 def test_a_killed_sweep_of_a_model_that_now_sends_other_work_is_continued_with_a_warning(restored, files_0_6):
     database = restored("tpcc-sweep", files_0_6, "released_tpcc_sweep")
     folder = files_0_6 / f"{database.server.name}.tpcc.sweep"

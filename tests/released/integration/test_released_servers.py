@@ -63,6 +63,7 @@ def command(server, table, words, exit_code=0):
 
 
 @pytest.mark.parametrize("table", ["plain", "Go.table"])
+@pytest.mark.each_value_once
 def test_a_table_has_its_description_and_records(server, table):
     assert "was loaded with 2" in command(server, table, "run -P workloadc -p fieldcount=3", 2)
     assert "all successful" in command(server, table, "run -P workloada -p operationcount=30")

@@ -84,6 +84,7 @@ def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, sett
 @pytest.mark.parametrize("engine", PATHS)
 @on_each_with("batch", single={}, batches={"batch.size": 4})
 @pytest.mark.in_ci_with(server=SERVERS, engine=["native"])  # in Python, one check serves all drivers
+@pytest.mark.each_value_once
 def test_wrong_and_missing_records_are_found(server, table, engine, batch):
     work(ycsbpy.load, server, table, engine, dataintegrity=True, **batch)
     remove(server, table, [30])

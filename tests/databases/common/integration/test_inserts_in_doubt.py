@@ -6,7 +6,7 @@ import re
 import pytest
 from processes import until
 from serverkit import ask, lose, notes, said, started
-from servers import Redis
+from servers import MariaDB, Redis
 from shared_servers import FIVE_DATABASES, TIKV, on
 from test_losses import SHAPE
 
@@ -46,6 +46,7 @@ def run_with_failures(server, table, failed, unknown=(), exit_code=0, **properti
 
 
 @on(TIKV, *FIVE_DATABASES)
+@pytest.mark.in_ci_with(server=[TIKV, MariaDB, Redis])
 def test_inserts_that_were_not_acknowledged_are_in_doubt(server, table):
     run_with_failures(server, table, {*range(110, 300), 303, 304}, {109, 302}, operationcount=205)
     assert "has grown to 303 records" in said(server, "verify data", table=table)

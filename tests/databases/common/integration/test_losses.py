@@ -31,6 +31,7 @@ def loaded(server, table):
 
 
 @on_all
+@pytest.mark.in_ci_with(server=[TIKV, MariaDB, Redis])
 def test_a_delete_excuses_only_its_own_record(server, loaded):
     invoke(server, "run", table=loaded, operationcount=1, **DELETES)
     assert "99 of 99 records are there" in said(server, "verify data", table=loaded)

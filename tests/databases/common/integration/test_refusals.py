@@ -144,6 +144,7 @@ def test_refusals_that_need_no_server(loaded, monkeypatch):
 
 
 @on_all
+@pytest.mark.in_ci_with(server=[TIKV, MariaDB, Etcd])
 def test_refusals_that_read_the_server(loaded, monkeypatch):
     before, written = contents(loaded), writes_to_catalogs(monkeypatch)
     for databases, command, words in BY_SERVER:

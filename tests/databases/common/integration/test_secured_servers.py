@@ -9,6 +9,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("engine", ["native", "python"])
+@pytest.mark.each_value_once
 def test_a_load_and_a_run_work_and_show_no_password(secured, table, engine, tmp_path):
     records = {"table": table, "recordcount": 20, "engine": engine}
     invoke(secured, "load -P workloada --threads 4", **records)

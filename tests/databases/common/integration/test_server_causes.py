@@ -22,7 +22,7 @@ from ycsbpy.report.write_cost import write_text
 ENOUGH_ON_ONE = {f"other_reader-{kind.name}" for kind in SLOW_DISKS if kind is not SlowRedis}
 """The test of a healthy run shows that we read the requests of these servers."""
 LIVE = [planted for planted in PLANTED if planted.rule and planted.name not in ENOUGH_ON_ONE]
-SAMPLED_IN_CI = {"one_branch_with_workers-postgresql-untimed", "no_index-postgresql-untimed", "far_server-redis"}
+SAMPLED_IN_CI = {"no_index-postgresql-untimed", "far_server-redis"}
 """The other runs of ``planted_statements.py`` and ``planted_textbook.py`` are left to a release."""
 
 

@@ -70,6 +70,7 @@ def test_members_get_even_load(members, table, engine, threads):
 
 @pytest.mark.parametrize("fault", ["killed", "frozen"])
 @pytest.mark.each_value_once
+@pytest.mark.in_ci_with(engine=["native"], fault=["killed"])
 def test_a_run_goes_on_without_the_leader_and_names_it(members, table, engine, fault, tmp_path):
     properties = {**on_all(members, table), "engine": engine}
     invoke(members[0], "load", **properties, dataintegrity=True)

@@ -46,6 +46,7 @@ STATEMENTS = {
 
 @on(MariaDB, PostgreSQL)
 @pytest.mark.parametrize("model", DAMAGE)
+@pytest.mark.each_value_once
 def test_a_model_keeps_its_check_under_contention(server, model):
     invoke(server, f"load -P {model}", recordcount=30, dropdata=True)
     output = invoke(server, f"run -P {model} --threads 4", operationcount=40).output
