@@ -41,6 +41,7 @@ def test_a_cause_is_found_from_sql_alone(server, app, table, statement, transact
     summary = run(app, scenario, **DIAGNOSED)
     assert summary.findings[0].rule == rule
     executions = counters_of(summary.diagnosis).by_name("executions")
+    executions.pop("begin", None)  # its row also has the earlier BEGINs of other users, once this user has sent one
     assert max(executions.values()) == summary.accounting.done  # on both nodes together
 
 
