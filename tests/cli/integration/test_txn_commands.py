@@ -86,4 +86,6 @@ def test_raw_data_in_several_regions_exclude_transactions() -> None:
         result = ycsbpy(cluster.pd_address, "load", "-P", "workloada")
     reason = "this cluster has Regions that were split at raw keys, so transactions are impossible"
     assert result.exit_code == 2
-    assert result.stderr.splitlines()[-1] == f"ycsbpy: tikv.type: {reason}; write raw or use another cluster"
+    advice = result.stderr.partition(reason)[2]
+    assert "fresh playground" in advice
+    assert "raw" not in advice  # a workload that needs transactions would lose them

@@ -302,7 +302,8 @@ class PdDirectory:
         except ValueError as error:
             if self._codec.is_txn and not self._codec.api_version:
                 reason = "this cluster has Regions that were split at raw keys, so transactions are impossible"
-                raise PropertyError("tikv.type", f"{reason}; write raw or use another cluster") from None
+                advice = "use another cluster, or a fresh playground: ycsbpy playground stop, then ycsbpy playground -d"
+                raise PropertyError("tikv.type", f"{reason}; {advice}") from None
             reason = f"Region {region.id} begins or ends at a key that is not encoded ({error})"
             raise ClusterError(f"{reason}; if the cluster has API V1, write -p tikv.apiversion=V1") from None
         return RegionRoute(
