@@ -32,6 +32,11 @@ __all__ = ["baseline_of", "check_files", "concluded", "with_advice", "with_repor
 _ADVICE = "Load can continue: --resume starts at the first missing record"
 _ADVICE_FOR_SCENARIO = "To go on: --resume continues the load if that is safe, or says how to start anew"
 
+_ADVICE_AFTER_MISTAKE = (
+    "To continue: correct the scenario first; use --resume only if the loaded records are still right, and otherwise "
+    "drop them and load again"
+)
+
 
 def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
     """Read the reports to compare a job with, if there are any. Raises ``UsageError``."""
@@ -94,6 +99,8 @@ def with_advice(job: Job, document: Document) -> Document:
     if is_lost or not is_described(job.database, job.config, job.driver):
         return document
     advice = _ADVICE_FOR_SCENARIO if life_of(job.workload).needs_proof else _ADVICE
+    if any(error.is_mistake for phase in document.phases for error in phase.errors):
+        advice = _ADVICE_AFTER_MISTAKE
     return replace(document, warnings=(*document.warnings, advice))
 
 

@@ -20,15 +20,25 @@ from ycsbpy.ops import Result
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.count_types import Accounting, ErrorCount
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["RARE_SHARE", "MistakeError", "MistakeResult", "always_failing", "mistake_problems", "mistakes_among"]
+__all__ = [
+    "RARE_SHARE",
+    "MistakeError",
+    "MistakeResult",
+    "always_failing",
+    "mistake_problems",
+    "mistakes_among",
+    "rejected_statements",
+]
 
 RARE_SHARE = 0.1
 """A run is still worth finishing if the failing operations are a smaller part of it."""
 _BEFORE_STATEMENT = "; the statement: "
 _LONGEST_LINE = 300
+_MOST_NAMED = 3
 
 
 class MistakeResult(Result):
@@ -65,7 +75,7 @@ def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
     for name in names:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
         if error is not None and error.example not in problems:
-            statement = _failed_statement(summary, error)
+            statement = next(iter(_failed_statements(summary.calls, error)), "")
             text = error.example + (f"{_BEFORE_STATEMENT}{statement}" if statement else "")
             kind = Kind.OPERATIONS_FAILED if summary.accounting.failed else Kind.OUTCOME_UNKNOWN
             problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=Cause.MISTAKE)
@@ -77,14 +87,29 @@ def mistakes_among(problems: Iterable[Problem]) -> list[Problem]:
     return [problem for problem in problems if problem.cause == Cause.MISTAKE]
 
 
-def _failed_statement(summary: Summary, error: ErrorCount) -> str:
-    """The statement or command that the server has refused; empty for an exception of Python."""
-    calls, place = summary.calls.get(error.kind), error.example.partition(": ")[0]
-    if calls is None or error.error.startswith("raised_"):
+def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts]) -> str:
+    """Describe what the server has rejected in a phase that went on: one error message, and the failed statements.
+    The line number is not enough, because one line can send many statements. Empty if nothing was rejected."""
+    rejections = [error for error in errors if error.is_mistake and not error.error.startswith("raised_")]
+    if not rejections:
         return ""
-    failed = {text: counts for text, counts in calls.statements.items() if counts.failed and text != OTHER_STATEMENTS}
+    message = printable(max(rejections, key=lambda error: error.count).example, _LONGEST_LINE)
+    statements = list(dict.fromkeys(text for error in rejections for text in _failed_statements(calls, error)))
+    parts = [message, *(f"failed statement: {printable(text, _LONGEST_LINE)}" for text in statements[:_MOST_NAMED])]
+    if len(statements) > _MOST_NAMED:
+        parts.append(f"and {len(statements) - _MOST_NAMED:,} more")
+    return "; ".join(parts)
+
+
+def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
+    """The statements or commands that have failed at an error's line, the most frequent first; none for an exception
+    of Python."""
+    if error.kind not in calls or error.error.startswith("raised_"):
+        return []
+    statements, place = calls[error.kind].statements, error.example.partition(": ")[0]
+    failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}
     at_place = [text for text, counts in failed.items() if place in counts.places]
-    return max(at_place or failed, key=lambda text: failed[text].failed, default="")
+    return sorted(at_place or failed, key=lambda text: -failed[text].failed)
 
 
 def _with_source(text: str, files: Sequence[str]) -> str:

@@ -15,7 +15,7 @@ from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows
 from ycsbpy.measure.count_types import WAITING_SHARE
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
-from ycsbpy.measure.mistakes import always_failing, mistake_problems, mistakes_among
+from ycsbpy.measure.mistakes import always_failing, mistake_problems, mistakes_among, rejected_statements
 from ycsbpy.measure.problems import (
     EVENT_KINDS,
     Cause,
@@ -230,10 +230,12 @@ def failed_operations(
             kind, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code
         )
     text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors, calls)}"
+    if rejected := rejected_statements(errors, calls or {}):
+        text += f"; {rejected}"
     if raised := next(filter(_is_in_scenario, errors), None):  # a mistake is to be corrected, not allowed
         if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
             text += f"; also {place}"
-    else:
+    elif not rejected or plan.phase != Phase.LOAD:
         text += f"; --allow-errors sets how many may fail (now {plan.allowed_errors})"
     return make_problem(kind, text, RunError.exit_code)
 
