@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import Draw
     from ycsbpy.api import capacity, compare, drop, load, load_async, replay, run, run_async, table, verify_data
     from ycsbpy.config import Config, Property, load_config, make_config
+    from ycsbpy.databases.sql.statements.scripts import split_sql
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.memory import MemoryDriver
     from ycsbpy.errors import YcsbpyError
@@ -70,6 +71,7 @@ __all__ = [
     "replay",
     "run",
     "run_async",
+    "split_sql",
     "sweep",
     "table",
     "verify_data",
@@ -91,6 +93,7 @@ _HOMES = {
         "verify_data",
     ),
     "ycsbpy.config": ("Config", "Property", "load_config", "make_config"),
+    "ycsbpy.databases.sql.statements.scripts": ("split_sql",),
     "ycsbpy.drivers.base": ("Driver", "SyncDriver"),
     "ycsbpy.drivers.memory": ("MemoryDriver",),
     "ycsbpy.errors": ("YcsbpyError",),

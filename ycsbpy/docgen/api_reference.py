@@ -41,6 +41,7 @@ SECTIONS = (
             "ycsbpy.scenario.db:Db",
             "ycsbpy._native.workload:Draw",
             "ycsbpy.scenario.expected:Rollback",
+            "ycsbpy.databases.sql.statements.scripts:split_sql",
         ),
     ),
     (

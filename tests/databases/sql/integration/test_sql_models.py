@@ -15,6 +15,7 @@ from serverkit import invoke, started
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
+from ycsbpy import Scenario
 from ycsbpy.cli.app import app
 
 MANUAL = Path(__file__).parents[4] / "docs" / "scenarios.md"
@@ -171,13 +172,32 @@ def test_a_killed_server_leaves_the_books_in_order(kind):
 @on(PostgreSQL, MariaDB)
 def test_the_file_of_statements_of_the_manual(server, tmp_path):
     page = MANUAL.with_name("own-statements.md").read_text()
-    (tmp_path / "queries.py").write_text(re.search(r"A file of statements\n.*?```python\n(.*?)```", page, re.DOTALL)[1])
-    (tmp_path / "queries.sql").write_text("SELECT 1;\n\nSELECT\n  2;\n")
-    statements = run(server, tmp_path / "queries.py", operationcount=4).calls["query"].statements
-    assert {text: (each.count, each.failed) for text, each in statements.items()} == {
-        "SELECT 1": (2, 0),
-        "SELECT 2;": (2, 0),
-    }
+    recipe = re.search(r"`queries.py`:\n\n```python\n(.*?)```", page, re.DOTALL)[1]
+    if server.database == "mysql":
+        recipe = recipe.replace('"postgres"', '"mysql"')
+    (tmp_path / "queries.py").write_text(recipe)
+    (tmp_path / "queries.sql").write_text("SELECT 1; -- it's one;\nSELECT nme;\nSELECT\n  ';';\nSELEC 4;\n-- end\n")
+    summary = run(server, tmp_path / "queries.py", operationcount=8)
+    failures = {text: counts.failed for text, counts in summary.calls["query"].statements.items()}
+    assert failures == {"SELECT 1": 0, "SELECT nme": 2, "SELECT ';'": 0, "SELEC 4": 2}
+    assert [text for text in failures if f"statement: {text}" in summary.problems[0].text] == ["SELECT nme", "SELEC 4"]
+
+
+@on(MariaDB)
+def test_a_load_that_inserts_zero_into_an_auto_increment_key_says_what_works(server, table):
+    scenario = Scenario(table, recordcount=5, tables=[table])
+    scenario.parameter("first", 0, "The first id.")
+
+    @scenario.schema
+    async def create(db):
+        await db.sql(f"CREATE TABLE {table} (id int AUTO_INCREMENT PRIMARY KEY)")
+
+    @scenario.load
+    async def add(db, draw, first):
+        await db.sql(f"INSERT INTO {table} VALUES ($1)", draw.number + first)
+
+    assert "draw.number + 1" in load(server, scenario).problems[0].text
+    assert load(server, scenario, first=1, dropdata=True).records == 5
 
 
 @on(PostgreSQL)

@@ -10,14 +10,16 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
 from ycsbpy.drivers.own_tables import ScriptRefusedError
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["Step", "split_script", "tokens_of"]
+__all__ = ["Step", "split_script", "split_sql", "tokens_of"]
 
 _PSQL_COMMAND = r"(?P<command>\\[^\n]*)"
 _HARMLESS_COMMAND = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
@@ -30,6 +32,7 @@ _ROUTINE = re.compile(
 _COMPOUND = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
 _ATOMIC_BODY = re.compile(r" begin atomic (?!end $)")
 _BYTE_ORDER_MARK = "\ufeff"
+_DIALECTS = {"postgres": POSTGRES, "mysql": MYSQL}
 
 
 class Step(NamedTuple):
@@ -49,10 +52,34 @@ class _Segment(NamedTuple):
     """Whether its delimiter is a semicolon, which also ends the statements inside of a routine."""
 
 
+def split_sql(text: str, dialect: str) -> list[str]:
+    """Split the text of an SQL file into statements for ``db.sql``. ``dialect`` is ``"postgres"``, or ``"mysql"`` for
+    MySQL, MariaDB and TiDB.
+
+    A semicolon in a string, a comment or the body of a routine does not end a statement. Comments between statements
+    are left out, except optimizer hints. Raises ``UsageError`` if the text has no statement or cannot be split.
+    """
+    if dialect not in _DIALECTS:
+        raise UsageError(f'split_sql: the dialect must be "postgres" or "mysql", not {dialect!r:.40}')
+    syntax = _DIALECTS[dialect]
+    try:
+        segments = list(_segments(text, syntax, [], keeps_hints=True))
+    except ScriptRefusedError as error:
+        raise UsageError(f"split_sql: {str(error).removeprefix('db.sql: ')}") from None
+    if not segments:
+        raise UsageError("split_sql: the text contains no statement")
+    return [step.text for step in _steps(text, segments, syntax)]
+
+
 def split_script(text: str, syntax: Syntax) -> list[Step] | None:
     """The statements of a script; ``None`` if the text is one plain statement. Raises ``UsageError``."""
     commands: list[str] = []
-    segments = list(_segments(text, syntax, commands))
+    steps = _steps(text, list(_segments(text, syntax, commands)), syntax)
+    is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
+    return steps if commands or is_from_file or len(steps) > 1 else None
+
+
+def _steps(text: str, segments: Sequence[_Segment], syntax: Syntax) -> list[Step]:
     steps, first, line, counted = [], 0, 1, 0
     while first < len(segments):
         last = _last_of_statement(segments, first, is_mysql=syntax.is_mysql)
@@ -60,8 +87,7 @@ def split_script(text: str, syntax: Syntax) -> list[Step] | None:
         line, counted = line + text.count("\n", counted, start), start
         steps.append(Step(text[start : segments[last].end].rstrip(), line))
         first = last + 1
-    is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
-    return steps if commands or is_from_file or len(steps) > 1 else None
+    return steps
 
 
 def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> list[str]:
@@ -92,8 +118,9 @@ def _pieces(syntax: Syntax, delimiter: str, *, has_commands: bool = True) -> re.
     return re.compile("|".join(kinds), re.DOTALL | re.MULTILINE)
 
 
-def _segments(text: str, syntax: Syntax, commands: list[str]) -> Iterator[_Segment]:
-    """Adds the lines for the client program to ``commands``."""
+def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bool = False) -> Iterator[_Segment]:
+    """Adds the lines for the client program to ``commands``. With ``keeps_hints``, a segment can begin with an
+    optimizer hint, which is where pg_hint_plan expects one."""
     delimiter, place, depth = ";", 0, 0
     start: int | None = None
     words: list[str] = []
@@ -114,7 +141,7 @@ def _segments(text: str, syntax: Syntax, commands: list[str]) -> Iterator[_Segme
             if start is not None:
                 yield _Segment(start, piece.start(), "".join(words), may_go_on=delimiter == ";")
             start, words, depth = None, [], 0
-        elif not _is_comment(piece, syntax):
+        elif not _is_comment(piece, syntax) or (keeps_hints and piece[0].startswith("/*+")):
             start = piece.start() if start is None else start
             words += [piece["word"].lower() + " "] if piece["word"] else []
             depth += (piece[0] == "(") - (piece[0] == ")")
