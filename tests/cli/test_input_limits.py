@@ -36,7 +36,7 @@ def folder(tmp_path_factory):
         ("load memory -P workloada -p fieldlength=100000000", "the limit is 67108864"),
         ("load memory -P workloada -p fieldlength=10000 -p batch.size=65536", "the limit is 268435456"),
         ("load memory -P workloada -p fieldlength=500000 --threads 500", "the records in flight would need"),
-        ("run memory -P workloada --threads 1000000", "the most is 100000"),
+        ("run memory -P workloada --threads 1000000", "the maximum is 100000"),
         ("run memory -P workloada -p recordcount=1000000000000", "the limit here is 3.0 GiB"),
         ("trace -P workloadc --seed 1 --from 9999999999 --target 1 --arrivals poisson", "this rate is 8640000"),
         ("trace -P workloadd --seed 1 --from 1000000000000", "the limit is 100000000"),

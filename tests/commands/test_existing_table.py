@@ -74,7 +74,7 @@ def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytes
 def test_a_description_by_a_later_version_is_not_passed_over_in_silence() -> None:
     config = completed(make_config({"recordcount": "100"}), '{"records": 1000000}')
     assert config.warnings == (
-        "this version cannot read the description of the table usertable, so set recordcount as for the load",
+        "this version cannot read the manifest of the table usertable, so set recordcount as for the load",
     )
     assert completed(make_config(), "").warnings == ()
 

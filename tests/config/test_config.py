@@ -145,8 +145,14 @@ MODELS = "economy, filesystem, indexed, leaderboard, oltp, sessions, tpcb, tpcc"
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("worklaoda", '-P worklaoda: no such file, and no shipped workload of that name; did you mean "workloada"?'),
-        ("x", f"-P x: no such file, and no shipped workload of that name; shipped are workloada, workloadb, {MODELS}"),
+        ("worklaoda", '-P worklaoda: no such file, and no built-in workload of that name; did you mean "workloada"?'),
+        (
+            "x",
+            (
+                "-P x: no such file, and no built-in workload of that name; "
+                f"the built-in ones are workloada, workloadb, {MODELS}"
+            ),
+        ),
         (".", "-P .: is a folder, not a file"),
         ("", "-P : is a folder, not a file"),
         ("n" * 300, f"-P {'n' * 197}…: File name too long"),
@@ -168,21 +174,22 @@ def test_a_name_that_no_file_can_have() -> None:
 BAD = [
     ("recordcount=1e3", PropertyError, 'recordcount: "1e3" is not a whole number; write 1000'),
     ("seed=", PropertyError, "seed: is empty; write a whole number"),
-    ("recordcount=-1", PropertyError, "recordcount: -1 is too small; the least is 0"),
-    (f"recordcount={2**60 + 1}", PropertyError, f"recordcount: {2**60 + 1} is too large; the most is {2**60}"),
+    ("recordcount=-1", PropertyError, "recordcount: -1 is too small; the minimum is 0"),
+    (f"recordcount={2**60 + 1}", PropertyError, f"recordcount: {2**60 + 1} is too large; the maximum is {2**60}"),
     ("operationcount=many", PropertyError, 'operationcount: "many" is not a whole number'),
-    ("threadcount=0", PropertyError, "threadcount: 0 is too small; the least is 1"),
+    ("threadcount=0", PropertyError, "threadcount: 0 is too small; the minimum is 1"),
     ("threadcount=1.5", PropertyError, 'threadcount: "1.5" is not a whole number'),
-    ("target=-0.5", PropertyError, "target: -0.5 is too small; the least is 0"),
+    ("target=-0.5", PropertyError, "target: -0.5 is too small; the minimum is 0"),
     ("target=fast", PropertyError, 'target: "fast" is not a number'),
-    ("maxexecutiontime=60x", PropertyError, 'maxexecutiontime: "60x" is not a time; write for example 30s, 5m or 1h'),
-    ("giveupafter=-5", PropertyError, "giveupafter: -5 is too small; the least is 0"),
-    ("exponential.frac=95", PropertyError, "exponential.frac: 95 is too large; the most is 1; write 0.95 for 95 %"),
-    ("readproportion=-0.1", PropertyError, "readproportion: -0.1 is too small; the least is 0"),
+    ("maxexecutiontime=60x", PropertyError,
+        'maxexecutiontime: "60x" is not a duration; write for example 30s, 5m or 1h'),
+    ("giveupafter=-5", PropertyError, "giveupafter: -5 is too small; the minimum is 0"),
+    ("exponential.frac=95", PropertyError, "exponential.frac: 95 is too large; the maximum is 1; write 0.95 for 95 %"),
+    ("readproportion=-0.1", PropertyError, "readproportion: -0.1 is too small; the minimum is 0"),
     ("readproportion=95%", PropertyError, 'readproportion: "95%" is not a number; write 0.95'),
     ("readproportion=nan", PropertyError, 'readproportion: "nan" is not a number'),
     ("hotspotdatafraction=1.5", PropertyError,
-     "hotspotdatafraction: 1.5 is too large; the most is 1; write 0.015 for 1.5 %"),
+     "hotspotdatafraction: 1.5 is too large; the maximum is 1; write 0.015 for 1.5 %"),
     ("requestdistribution=zipf", PropertyError,
      'requestdistribution: "zipf" is not one of its choices; did you mean "zipfian"?'),
     ("insertorder=random", PropertyError,
@@ -190,20 +197,20 @@ BAD = [
     ("scanlengthdistribution=latest", PropertyError,
      'scanlengthdistribution: "latest" is not one of its choices; choose from uniform, zipfian'),
     ("readallfields=maybe", PropertyError, 'readallfields: "maybe" is neither true nor false'),
-    ("fieldcount=0", PropertyError, "fieldcount: 0 is too small; the least is 1"),
-    ("fieldlength=-1", PropertyError, "fieldlength: -1 is too small; the least is 0"),
-    ("zeropadding=5000", PropertyError, "zeropadding: 5000 is too large; the most is 4096"),
-    ("minscanlength=-1", PropertyError, "minscanlength: -1 is too small; the least is 1"),
+    ("fieldcount=0", PropertyError, "fieldcount: 0 is too small; the minimum is 1"),
+    ("fieldlength=-1", PropertyError, "fieldlength: -1 is too small; the minimum is 0"),
+    ("zeropadding=5000", PropertyError, "zeropadding: 5000 is too large; the maximum is 4096"),
+    ("minscanlength=-1", PropertyError, "minscanlength: -1 is too small; the minimum is 1"),
     ("table=", PropertyError, "table: is empty"),
     ("table=\udcff", PropertyError, "table: is not UTF-8"),
-    ("seed=-1", PropertyError, "seed: -1 is too small; the least is 0"),
+    ("seed=-1", PropertyError, "seed: -1 is too small; the minimum is 0"),
     ("seed=0x10", PropertyError, 'seed: "0x10" is not a whole number'),
     ("allowerrors=200%", PropertyError, 'allowerrors: "200%" is not between 0% and 100%'),
     ("measurement.interval=service", PropertyError,
      'measurement.interval: "service" is neither seconds nor op, intended or both'),
     ("tikv.pd=,", PropertyError, "tikv.pd: is empty"),
-    ("tikv.conncount=-1", PropertyError, "tikv.conncount: -1 is too small; the least is 0"),
-    ("tikv.timeout=0", PropertyError, "tikv.timeout: 0 is too small; the least is 0.001"),
+    ("tikv.conncount=-1", PropertyError, "tikv.conncount: -1 is too small; the minimum is 0"),
+    ("tikv.timeout=0", PropertyError, "tikv.timeout: 0 is too small; the minimum is 0.001"),
     ("tikv.apiversion=V3", PropertyError, 'tikv.apiversion: "V3" is not one of its choices; choose from V1, V1TTL, V2'),
     ("requestdistributon=zipfian", PropertyError,
      'requestdistributon: unknown property; did you mean "requestdistribution"?'),
@@ -213,7 +220,7 @@ BAD = [
      "tikv.type=coprocessor: the coprocessor interface is not supported; use raw or txn"),
     ("tikv.ttl=1ms", PropertyError, 'tikv.ttl: "1ms" is not a whole number of seconds'),
     ("tikv.cf=raft", PropertyError, 'tikv.cf: "raft" is not one of its choices; choose from default, lock, write'),
-    ("batch.size=65537", PropertyError, "batch.size: 65537 is too large; the most is 65536"),
+    ("batch.size=65537", PropertyError, "batch.size: 65537 is too large; the maximum is 65536"),
     ("batch.size=many", PropertyError, 'batch.size: "many" is not a whole number'),
     ("insertfrom=end", PropertyError, 'insertfrom: "end" is not one of its choices; choose from found, recordcount'),
     ("measurementtype=timeseries", NotSupportedError,
@@ -224,9 +231,9 @@ BAD = [
     ("workload=site.ycsb.workloads.RestWorkload", NotSupportedError,
      "workload=site.ycsb.workloads.RestWorkload: this YCSB workload is not supported; use core"),
     ("core_workload_insertion_retry_limit=-1", PropertyError,
-     "core_workload_insertion_retry_limit: -1 is too small; the least is 0"),
+     "core_workload_insertion_retry_limit: -1 is too small; the minimum is 0"),
     ("core_workload_insertion_retry_interval=soon", PropertyError,
-     'core_workload_insertion_retry_interval: "soon" is not a time; write for example 30s, 5m or 1h'),
+     'core_workload_insertion_retry_interval: "soon" is not a duration; write for example 30s, 5m or 1h'),
 ]  # fmt: skip
 
 
@@ -245,7 +252,7 @@ def test_bad_values(written: str, kind: type[UsageError], message: str) -> None:
 
 def test_errors_say_where() -> None:
     Path("file").write_text("table=t\nseed=-1\n")
-    assert str(refused(["file"])) == "file:2: seed: -1 is too small; the least is 0"
+    assert str(refused(["file"])) == "file:2: seed: -1 is too small; the minimum is 0"
     assert str(refused(flags={"target": "x"})) == '--target: target: "x" is not a number'
     assert str(refused(flags={"keyprefx": "x"})) == '--keyprefx: keyprefx: unknown property; did you mean "keyprefix"?'
     Path("file").write_text("\n\\u00e\n")
@@ -451,7 +458,7 @@ def test_a_driver_adds_properties() -> None:
     config = load_config(overrides=["mydb.port=99"], extra=[PORT])
     assert config.integer("mydb.port") == 99
     assert config.non_default() == {"mydb.port": "99"}
-    with pytest.raises(PropertyError, match=r"^-p: mydb\.port: 0 is too small; the least is 1$"):
+    with pytest.raises(PropertyError, match=r"^-p: mydb\.port: 0 is too small; the minimum is 1$"):
         load_config(overrides=["mydb.port=0"], extra=[PORT])
     with pytest.raises(PropertyError, match=r'^-p: mydb\.prt: unknown property; did you mean "mydb\.port"\?$'):
         load_config(overrides=["mydb.prt=1"], extra=[PORT])

@@ -97,7 +97,7 @@ def test_files_of_spectra_and_logs() -> None:
         (
             {"measurementtype": "raw", "measurement__output_file": "a", "exportfile": "a"},
             (
-                "exportfile: raw lines and final figures cannot go to the same file: "
+                "exportfile: raw lines and final results cannot go to the same file: "
                 "exportfile=a (argument), measurement.output_file=a (argument)"
             ),
         ),

@@ -56,8 +56,8 @@ BAD = [
      "write recordcount=N")),
     ("recordcount=0 insertstart=100", "recordcount", "is 0, and insertstart=100 (-p) needs it; write recordcount=N"),
     ("operationcount=0", "operationcount",
-     "is 0 and there is no time limit; write operationcount=N or maxexecutiontime=SECONDS"),
-    ("target=0.0001", "target", "0.0001 is too small; the least is 0.001 per second"),
+     "is 0 and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"),
+    ("target=0.0001", "target", "0.0001 is too small; the minimum is 0.001 per second"),
     ("minscanlength=11 maxscanlength=10", "minscanlength",
      "minscanlength is greater than maxscanlength: minscanlength=11 (-p), maxscanlength=10 (-p)"),
     ("minscanlength=1001", "minscanlength",
@@ -80,7 +80,7 @@ BAD = [
     ("requestdistribution=exponential exponential.percentile=100", "exponential.percentile",
      "100 is not from 0.001 to less than 100"),
     ("requestdistribution=exponential exponential.frac=0", "exponential.frac",
-     "0 is too small; the least is 0.000001"),
+     "0 is too small; the minimum is 0.000001"),
     ("readproportion=0 updateproportion=0", "readproportion",
      ("all proportions are 0, so there is nothing to do: readproportion=0 (-p), updateproportion=0 (-p), "
      "insertproportion=0 (default), scanproportion=0 (default), readmodifywriteproportion=0 (default), "
@@ -277,7 +277,7 @@ def test_seconds_between_status_lines(file: str, options: str, flags: str, secon
         ("both", 0, Latency.OP, ()),
         ("op", 0, Latency.OP, ()),
         ("intended", 0, Latency.OP,
-         ("-p: measurement.interval: intended latency needs a target; service time is shown instead",)),
+         ("-p: measurement.interval: intended latency needs a target rate; service time is shown instead",)),
     ],
 )  # fmt: skip
 def test_which_latency_is_shown(interval: str, target: float, shown: Latency, warnings: tuple[str, ...]) -> None:
@@ -295,7 +295,7 @@ def test_options_without_effect() -> None:
     assert RunSettings.from_config(config_of(*options), "run").warnings == (
         "arrivals=poisson (-p) has no effect without a target rate (--target or --stages)",
         "catchup=none (-p) has no effect without a target rate (--target or --stages)",
-        "slo.abort=5 (-p) has no effect without an objective (--slo)",
+        "slo.abort=5 (-p) has no effect without an SLO (--slo)",
     )
     for rate in ("target=5", "stages=1m:5"):
         settings = RunSettings.from_config(config_of(*options, rate, "slo=p99<5ms"), "run")

@@ -84,7 +84,7 @@ def test_what_is_taken(kind: Kind, text: str, value: Value) -> None:
         (Kind.CHOICE, "zipfain", '"zipfain" is not one of its choices; did you mean "zipfian"?'),
         (Kind.CHOICE, "x", '"x" is not one of its choices; choose from uniform, zipfian, V1'),
         (Kind.INTERVAL, "soon", '"soon" is neither seconds nor op, intended or both'),
-        (Kind.ERRORS, "-1", "-1 is too small; the least is 0"),
+        (Kind.ERRORS, "-1", "-1 is too small; the minimum is 0"),
         (Kind.ERRORS, "some", '"some" is not a whole number'),
         (Kind.ERRORS, "101%", '"101%" is not between 0% and 100%'),
         (Kind.ERRORS, "-1%", '"-1%" is not between 0% and 100%'),
@@ -100,16 +100,16 @@ def test_what_is_refused(kind: Kind, text: str, reason: str) -> None:
 @pytest.mark.parametrize(
     ("kind", "text", "bounds", "reason"),
     [
-        (Kind.INT, "-1", Bounds(minimum=0), "-1 is too small; the least is 0"),
-        (Kind.INT, str(2**60 + 1), Bounds(maximum=2**60), f"{2**60 + 1} is too large; the most is {2**60}"),
-        (Kind.FLOAT, "1.5", Bounds(minimum=0, maximum=1), "1.5 is too large; the most is 1; write 0.015 for 1.5 %"),
-        (Kind.FLOAT, "95", Bounds(minimum=0, maximum=1), "95 is too large; the most is 1; write 0.95 for 95 %"),
-        (Kind.FLOAT, "101", Bounds(minimum=0, maximum=1), "101 is too large; the most is 1"),
-        (Kind.INTERVAL, "-1", Bounds(minimum=0), "-1 is too small; the least is 0"),
+        (Kind.INT, "-1", Bounds(minimum=0), "-1 is too small; the minimum is 0"),
+        (Kind.INT, str(2**60 + 1), Bounds(maximum=2**60), f"{2**60 + 1} is too large; the maximum is {2**60}"),
+        (Kind.FLOAT, "1.5", Bounds(minimum=0, maximum=1), "1.5 is too large; the maximum is 1; write 0.015 for 1.5 %"),
+        (Kind.FLOAT, "95", Bounds(minimum=0, maximum=1), "95 is too large; the maximum is 1; write 0.95 for 95 %"),
+        (Kind.FLOAT, "101", Bounds(minimum=0, maximum=1), "101 is too large; the maximum is 1"),
+        (Kind.INTERVAL, "-1", Bounds(minimum=0), "-1 is too small; the minimum is 0"),
         (Kind.TEXT, "", Bounds(minimum=1), "is empty"),
-        (Kind.TEXT, "abc", Bounds(maximum=2), "has 3 characters; the most is 2"),
+        (Kind.TEXT, "abc", Bounds(maximum=2), "has 3 characters; the maximum is 2"),
         (Kind.LIST, " , ", Bounds(minimum=1), "is empty"),
-        (Kind.LIST, "a", Bounds(minimum=2), "has 1 items; the least is 2"),
+        (Kind.LIST, "a", Bounds(minimum=2), "has 1 items; the minimum is 2"),
     ],
 )
 def test_bounds(kind: Kind, text: str, bounds: Bounds, reason: str) -> None:

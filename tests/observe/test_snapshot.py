@@ -119,7 +119,7 @@ def test_lists_that_are_null_are_empty() -> None:
     "broken", [{"stores": "what"}, {"regions": {"regions": [{"id": "x"}]}}, {"stores": {"stores": [{}]}}]
 )
 def test_unknown_shapes_are_an_error(broken: dict[str, Any]) -> None:
-    with pytest.raises(ClusterError, match="unexpected answer"):
+    with pytest.raises(ClusterError, match="unexpected response"):
         take_snapshot(Pd(**broken))
 
 
@@ -129,7 +129,7 @@ def test_unknown_shapes_are_an_error(broken: dict[str, Any]) -> None:
 def test_settings_that_cannot_be_read_are_an_error(answer: Any) -> None:
     pd = Pd()
     pd.answers |= {"/config/replicate": answer, "/config/rules": [{}]}
-    with pytest.raises(ClusterError, match="unexpected answer"):
+    with pytest.raises(ClusterError, match="unexpected response"):
         wanted_voters(pd)
 
 

@@ -154,5 +154,5 @@ def test_a_look_takes_pds_counts() -> None:
 
 @pytest.mark.parametrize("answers", [{"region": "no"}, {"stores": "no"}, {"stores": {"stores": [{}]}}])
 def test_a_shape_that_is_not_known_is_an_error(answers: dict[str, Any]) -> None:
-    with pytest.raises(ClusterError, match="unexpected answer"):
+    with pytest.raises(ClusterError, match="unexpected response"):
         look(Pd(**answers))  # type: ignore[arg-type]

@@ -220,7 +220,7 @@ def test_redirected_streams_are_files_too(folder, line):
 
 def test_a_sweep_says_that_its_runs_share_a_file(folder):
     done = CliRunner().invoke(app, "sweep memory -P w --repeat 2 -p exportfile=figures --dry-run")
-    assert "warning: each run replaces the final figures of the one before" in done.stdout
+    assert "warning: each run replaces the final results of the one before" in done.stdout
 
 
 @pytest.mark.parametrize(("baseline", "saved"), [("b.json", "here/b"), ("nights", "nights/tonight")])

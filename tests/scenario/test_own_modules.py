@@ -100,5 +100,5 @@ def test_a_changed_module_is_run_again_and_changes_the_checksum(tmp_path):
         scripts.append(Script.read(file))
     assert (tmp_path / "seen").read_text() == "12"
     assert scripts[0].checksum != scripts[1].checksum
-    with pytest.raises(UsageError, match="the modules beside it are not those"):
+    with pytest.raises(UsageError, match="the modules beside it have changed"):
         scenario_in(scripts[0])  # as on a worker whose copy is of another version

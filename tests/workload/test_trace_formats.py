@@ -162,7 +162,7 @@ def test_what_is_not_replayed_is_named(job_of, text, warning):
     ("text", "message"),
     [
         (OWN + '\n{"kind": "insert", "key": "a"}', ':4: an insert needs "values"'),
-        ('{"kind": "read", "key": 5}', ':1: "key" is 5; expected a text'),
+        ('{"kind": "read", "key": 5}', ':1: "key" is 5; expected a string'),
         ('{"kind": "scan", "key": "", "scan_length": -1}', "is -1; expected a whole number from 0"),
         ('{"kind": "read", "key": "", "at": 1e999}', ":1: 1e999 is not a finite number"),
         ('{"kind": "read", "key": "", "number": NaN}', ":1: NaN is not a finite number"),

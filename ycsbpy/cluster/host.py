@@ -408,14 +408,14 @@ def _rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float)
 def _number(arguments: Mapping[str, Any], name: str) -> float:
     value = arguments.get(name, 0)
     if not isinstance(value, int | float) or not math.isfinite(value):
-        raise UsageError(f"{name} is a number, not {value!r}")
+        raise UsageError(f"{name} must be a number, not {value!r}")
     return value
 
 
 def _count(arguments: Mapping[str, Any], name: str) -> int:
     value = _number(arguments, name)
     if value != int(value):
-        raise UsageError(f"{name} is a whole number, not {value}")
+        raise UsageError(f"{name} must be a whole number, not {value}")
     return int(value)
 
 

@@ -73,7 +73,7 @@ class Playground:
     def topology(self) -> Topology:
         """The processes and addresses at the time of the last call."""
         if self._topology is None:
-            raise ClusterError("this playground does not run")
+            raise ClusterError("this playground is not running")
         return self._topology
 
     @property
@@ -154,7 +154,7 @@ class Playground:
 
     def _call(self, do: str, **arguments: Any) -> Any:
         if self._home is None:
-            raise ClusterError("this playground does not run")
+            raise ClusterError("this playground is not running")
         answer = control.call(self._home, do, arguments, notify=self._notify)
         if do != "display":
             self._refresh()

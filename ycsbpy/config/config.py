@@ -148,7 +148,7 @@ class Config:
         """The value of a text, a choice or a path."""
         value = self.value(name)
         if not isinstance(value, str):
-            raise _wrong_kind(name, value, "a text")
+            raise _wrong_kind(name, value, "a string")
         return value
 
     def items(self, name: str) -> tuple[str, ...]:
@@ -387,22 +387,26 @@ def _find_file(name: str) -> tuple[Path, str]:
         if stat.S_ISDIR(path.stat().st_mode):
             raise UsageError(f"{place} {shown_name}: is a folder, not a file")
         if advice := _NO_WORKLOADS.get(path.suffix.lower()):
-            raise UsageError(f"{place} {shown_name}: is neither a file of properties nor a scenario; {advice}")
+            raise UsageError(f"{place} {shown_name}: is neither a property file nor a scenario; {advice}")
         return path, shown_name  # not necessarily a regular file: a shell's <(…) is a pipe
     except (FileNotFoundError, NotADirectoryError):
         pass
     except (OSError, RuntimeError, ValueError) as error:  # too long, no permission, unknown home folder, or a NUL byte
         raise UsageError(f"{place} {safe_text(shown_name)}: {getattr(error, 'strerror', None) or error}") from error
     if "://" in name:
-        raise UsageError(f"{place}: a URL is no file; write it in place of the database's name, in Python as database=")
+        raise UsageError(
+            f"{place}: a URL is not a file; write it in place of the database's name, in Python as database="
+        )
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (shipped := shipped_workload(base)) is not None:
         return shipped, f"{_SHIPPED}{base}"
     known = [*shipped_workloads(), *shipped_models()]
-    hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (f"; shipped are {', '.join(known)}" if known else "")
+    hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (
+        f"; the built-in ones are {', '.join(known)}" if known else ""
+    )
     if os.path.isfile(f"{name}.py"):  # noqa: PTH113  it raises nothing
         hint = f'; did you mean "{shown_name}.py"?'
-    raise UsageError(f"{place} {shown_name}: no such file, and no shipped workload of that name{hint}")
+    raise UsageError(f"{place} {shown_name}: no such file, and no built-in workload of that name{hint}")
 
 
 def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
@@ -580,7 +584,7 @@ def _with_note_on_shipped(config: Config) -> Config:
         if names := [name for name in values if config.origin(name).startswith(f"{_SHIPPED}{workload}:")]:
             ours = " and ".join(f"{name}={config.value(name)}" for name in names)
             theirs = " ".join(f"-p {name}={values[name]}" for name in names)
-            config = config.with_warning(f"the shipped {workload} has {ours}; for go-ycsb's {workload}, add {theirs}")
+            config = config.with_warning(f"the built-in {workload} has {ours}; for go-ycsb's {workload}, add {theirs}")
     return config
 
 

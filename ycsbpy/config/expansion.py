@@ -40,7 +40,9 @@ def expanded(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]
             raise ValueError(f"${{{printable(name)}}} refers to itself")
         value = values.get(name, os.environ.get(name))
         if count > _MAX_REFERENCES or len(value or "") > _MAX_LENGTH:
-            raise ValueError(f"a value can use ${{…}} {_MAX_REFERENCES} times, each for {_MAX_LENGTH:,} characters")
+            raise ValueError(
+                f"a value can use ${{…}} {_MAX_REFERENCES} times, each for up to {_MAX_LENGTH:,} characters"
+            )
         used[name] = value is not None
         return replaced(value or "", (*inside, name))
 

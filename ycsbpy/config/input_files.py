@@ -92,7 +92,7 @@ def read_json(path: str | PathLike[str], limit: int) -> Any:
     """Read a file of at most ``limit`` characters with ``parse_json``. Raises ``UsageError``."""
     text = read_text(path, limit)
     if form := next((form for beginning, form in _OUR_OTHER_OUTPUTS.items() if text.startswith(beginning)), ""):
-        raise UsageError(f"{file_name(path)}: is {form}; give the JSON document of the run, which --json writes")
+        raise UsageError(f"{file_name(path)}: is {form}; give the JSON report of the run, which --json writes")
     try:
         return parse_json(text)
     except ValueError as error:

@@ -73,10 +73,10 @@ def _bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, in
         raise ValueError("write a bucket, a tab and a count")
     bucket = _whole(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)
     if bucket in counts:
-        raise ValueError(f"bucket {bucket} comes twice")
+        raise ValueError(f"bucket {bucket} occurs twice")
     count = _whole(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
     if count and (length := (bucket + 1) * block_size) > MAX_LENGTH:
-        raise ValueError(f"its values have {length} bytes; the most is {MAX_LENGTH}")
+        raise ValueError(f"its values have {length} bytes; the maximum is {MAX_LENGTH}")
     return bucket, count
 
 

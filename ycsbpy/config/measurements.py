@@ -25,13 +25,14 @@ MEASUREMENT_PROPERTIES = (
         "measurement.interval",
         Kind.INTERVAL,
         "both",
-        "The latency in tables: op starts when a request is sent, intended when it was scheduled, both shows both. "
-        "A number sets status.interval instead, as in go-ycsb.",
+        "Which latency the tables show. op is the service time, measured from when a request is sent. intended is the "
+        "response time, measured from when it was scheduled, which corrects for coordinated omission. both shows "
+        "both. A number sets status.interval instead, as in go-ycsb.",
         _MEASURE,
         _BOTH,
         minimum=0,
         maximum=1e9,
-        differs="with a target both are always recorded, and op alone hides waiting time",
+        differs="with a target rate both are always recorded, and op alone suffers from coordinated omission",
         affects_result=False,
     ),
     _switch("status", "true", "Print a status line every status.interval seconds.", _JAVA),
@@ -113,8 +114,8 @@ MEASUREMENT_PROPERTIES = (
         "exporter",
         Kind.CHOICE,
         "none",
-        "Print the final figures in a format of Java YCSB: text, json or jsonarray. With none, outputstyle "
-        "applies. Everything else goes to stderr.",
+        "Print the final results in a format of Java YCSB: text, json or jsonarray. With none, outputstyle applies. "
+        "Everything else goes to stderr.",
         _MEASURE,
         _JAVA,
         choices=("none", *_EXPORTERS),
@@ -124,10 +125,10 @@ MEASUREMENT_PROPERTIES = (
             for ours, java in _EXPORTERS.items()
         ),
         flag="--exporter",
-        differs="YCSB's text output lacks most of the figures in the tables",
+        differs="YCSB's text output lacks most of the metrics in the tables",
         affects_result=False,
     ),
-    _file("exportfile", "File for the final figures instead of stdout. It is overwritten.", _JAVA),
+    _file("exportfile", "File for the final results instead of stdout. It is overwritten.", _JAVA),
     Property(
         "hdrhistogram.percentiles",
         Kind.LIST,
@@ -184,7 +185,7 @@ MEASUREMENT_PROPERTIES = (
         "history",
         Kind.PATH,
         "",
-        "Record every call of the run with its answer, for ycsbpy verify history. Use few records, for example "
+        "Record every call of the run with its response, for ycsbpy verify history. Use few records, for example "
         "recordcount=10. The operations run in Python, which is slower.",
         _MEASURE,
         flag="--history",

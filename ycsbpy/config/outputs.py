@@ -118,7 +118,7 @@ def _files(config: Config, *, raw: bool) -> tuple[str, str]:
         raise clash(config, "they name different files", "exportfile", "measurement.output_file")
     if raw and export and export == (raw_file or output):
         names = ("exportfile", "measurement.raw.output_file" if raw_file else "measurement.output_file")
-        raise clash(config, "raw lines and final figures cannot go to the same file", *names)
+        raise clash(config, "raw lines and final results cannot go to the same file", *names)
     return (raw_file or output, export) if raw else ("", export or output)
 
 

@@ -91,8 +91,8 @@ _RECORD_PROPERTIES = (
         "ignoremanifest",
         Kind.BOOL,
         "false",
-        "A load stores a description of the table in the database. Later commands use it for the properties of the "
-        "records. With true, it is neither written nor used.",
+        "A load stores a manifest of the table in the database, from which later commands take the properties of the "
+        "records. With true, the manifest is neither written nor used.",
         _RECORDS,
         flag="--ignore-manifest",
     ),
@@ -100,8 +100,8 @@ _RECORD_PROPERTIES = (
         "force",
         Kind.BOOL,
         "false",
-        "Go on although a check says that this can harm the cluster: raw calls beside transactional data, writes with "
-        "tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
+        "Continue although a safety check says that the command can harm the cluster: raw calls beside transactional "
+        "data, writes with tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
         _RECORDS,
         flag="--force",
         affects_result=False,
@@ -146,7 +146,8 @@ _RECORD_PROPERTIES = (
         "valueseed",
         Kind.INT,
         None,
-        "Seed of the bytes of values. With seed, it repeats them too; some databases then skip the writes.",
+        "Seed for the contents of values. Together with seed, it makes each run write the same values; some databases "
+        "then skip the writes.",
         _RECORDS,
         minimum=0,
         maximum=2**64 - 1,
@@ -158,7 +159,7 @@ _RECORD_PROPERTIES = (
         Kind.ERRORS,
         "1%",
         "Number or percentage of operations that may find no record. With more than 1%, the database counts as a "
-        "cache, which may evict records and notes during a load too.",
+        "cache, which may evict records and ycsbpy's metadata during a load too.",
         _RECORDS,
         example="100%",
         affects_result=False,
@@ -440,7 +441,7 @@ _RUN_PROPERTIES = (
     _count(
         "operationcount",
         "0",
-        "Operations of a run, of all clients together. 0 means no limit; maxexecutiontime must then be set.",
+        "Number of operations in a run, across all clients. 0 means no limit; maxexecutiontime must then be set.",
         _RUN,
         example="1000",
         affects_result=False,
@@ -460,8 +461,8 @@ _RUN_PROPERTIES = (
         "engine",
         Kind.CHOICE,
         "auto",
-        "Where the clients run. auto takes the native engine if it can do the work, and otherwise Python; the result "
-        "says which, and why. native refuses what the engine cannot do.",
+        "Where the clients run. auto uses the native engine if it supports the workload, and otherwise Python; the "
+        "result says which, and why. With native, an unsupported workload is an error.",
         _RUN,
         choices=("auto", "native", "python"),
     ),
@@ -494,7 +495,8 @@ _RUN_PROPERTIES = (
         "maxexecutiontime",
         Kind.DURATION,
         "0",
-        "Time after which a phase ends; 0 means no limit. The flag also overrides the operationcount of files.",
+        "Maximum duration of a load or run; 0 means no limit. The flag also overrides an operationcount from property "
+        "files.",
         _RUN,
         _BOTH,
         flag="--duration",
@@ -506,8 +508,7 @@ _RUN_PROPERTIES = (
         "warmuptime",
         Kind.DURATION,
         "0",
-        "Seconds of warm-up before a run, with the same operations and rate, that are not measured. A load has no "
-        "warm-up.",
+        "Seconds of unmeasured warm-up before a run, with the same operations and target rate. A load has no warm-up.",
         _RUN,
         _GO,
         minimum=0,
@@ -519,7 +520,7 @@ _RUN_PROPERTIES = (
         Kind.TEXT,
         None,
         "The part that this load generator does if several share a load or run: 0/8 is the first of 8. All other "
-        "properties are those of the whole; threadcount and target are divided. All shards need the same seed.",
+        "properties describe the whole benchmark; threadcount and target are divided. All shards need the same seed.",
         _RUN,
         flag="--shard",
         example="0/8",
@@ -562,7 +563,7 @@ _RUN_PROPERTIES = (
         "diagnosis",
         Kind.BOOL,
         "true",
-        "Whether to say what limited the run. For this, the servers' settings and counters are read.",
+        "Whether to report the bottleneck of the run. This reads the servers' settings and counters.",
         _RUN,
         flag="--no-diagnosis",
         affects_result=False,
@@ -571,7 +572,7 @@ _RUN_PROPERTIES = (
         "check.after",
         Kind.BOOL,
         "false",
-        "Run the checks of a scenario afterwards. The exit code is 3 if one does not hold.",
+        "Run the checks of a scenario afterwards. The exit code is 3 if one fails.",
         _RUN,
         flag="--check",
         affects_result=False,
@@ -585,15 +586,15 @@ _RUN_PROPERTIES = (
         minimum=0,
         maximum=1e9,
         flag="--give-up-after",
-        differs="YCSB and go-ycsb continue even if the cluster no longer answers",
+        differs="YCSB and go-ycsb continue even if the cluster no longer responds",
         affects_result=False,
     ),
     Property(
         "batch.size",
         Kind.INT,
         "1",
-        "Records per request, all with the same kind of operation. operationcount, recordcount and target count "
-        "records; the last request may be smaller.",
+        "Batch size: the records per request, all with the same kind of operation. operationcount, recordcount and "
+        "target count records; the last request may be smaller.",
         _RUN,
         _GO,
         minimum=1,
@@ -603,7 +604,7 @@ _RUN_PROPERTIES = (
         "core_workload_insertion_retry_limit",
         Kind.INT,
         "0",
-        "How often a failed insert is retried.",
+        "Maximum number of retries of a failed insert.",
         _RUN,
         _BOTH,
         minimum=0,
@@ -662,9 +663,13 @@ _IGNORED_PROPERTIES = (
     _ignored("measurement.trackjvm", "there is no JVM", _JAVA, "false", Kind.BOOL),
     _ignored("timeseries.granularity", "see status.interval", _JAVA, "1000", Kind.INT),
     _ignored(
-        "reportlatencyforeacherror", "failed operations always have latencies of their own", _JAVA, "false", Kind.BOOL
+        "reportlatencyforeacherror",
+        "the latencies of failed operations are always recorded separately",
+        _JAVA,
+        "false",
+        Kind.BOOL,
     ),
-    _ignored("latencytrackederrors", "failed operations always have latencies of their own", _JAVA),
+    _ignored("latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA),
     _ignored("htrace.*", "there is no HTrace", _JAVA),
     _ignored("basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA),
     _ignored("columnfamily", "only some of YCSB's databases read it", _JAVA),

@@ -14,7 +14,8 @@ RATE_PROPERTIES = (
         "target",
         Kind.FLOAT,
         "0",
-        "Operations per second of all clients together, started on a fixed schedule; 0 means as fast as possible.",
+        "Target rate in operations per second, across all clients. Operations start on a fixed schedule (open loop); "
+        "0 means as fast as possible (closed loop).",
         _RUN,
         _BOTH,
         minimum=0,
@@ -25,9 +26,9 @@ RATE_PROPERTIES = (
         "stages",
         Kind.LIST,
         None,
-        "Changes the rate during a run, instead of target: LENGTH:RATE for each stage. The rate begins at 0 and "
+        "Ramps the target rate during a run, instead of target: LENGTH:RATE for each stage. The rate begins at 0 and "
         "changes linearly to that of the stage. A length of 0 is a step, and a rate of 0 a pause. The stages define "
-        "the length of the run, so operationcount is not used.",
+        "the duration of the run, so operationcount is not used.",
         _RUN,
         minimum=1,
         flag="--stages",
@@ -38,7 +39,7 @@ RATE_PROPERTIES = (
         "arrivals",
         Kind.CHOICE,
         "uniform",
-        "With target or stages: uniform starts operations at equal distances, and poisson at random, like many "
+        "With target or stages: uniform starts operations at equal intervals, and poisson at random, like many "
         "independent users.",
         _RUN,
         choices=("uniform", "poisson"),
@@ -48,8 +49,8 @@ RATE_PROPERTIES = (
         "catchup",
         Kind.CHOICE,
         "burst",
-        "With target or stages: what happens to operations that are more than 10 ms late, for example after a stall of "
-        "the cluster. burst sends them at once, paced at twice the planned rate, and none counts them as dropped.",
+        "With target or stages: what happens to operations that are more than 10 ms late, for example after a stall "
+        "of the cluster. burst sends them at once, paced at twice the target rate, and none counts them as dropped.",
         _RUN,
         choices=("burst", "paced", "none"),
         flag="--catchup",
@@ -58,20 +59,20 @@ RATE_PROPERTIES = (
         "slo",
         Kind.LIST,
         None,
-        "Objectives, separated by commas: a percentile, max or mean of the latency of all operations or of one kind, "
-        "errors in percent, or the rate, per second or in percent of the target. A run that misses one has exit code "
-        "5.",
+        "Service level objectives (SLOs), separated by commas. Each limits a latency (a percentile, max or mean, of "
+        "all operations or of one kind), the errors in percent, or the throughput (rate, per second or in percent of "
+        "the target rate). A run that misses an SLO has exit code 5.",
         _RUN,
         flag="--slo",
         example="READ.p99<5ms,errors<0.1%,rate>=99%",
-        unset="no objectives",
+        unset="no SLOs",
         affects_result=False,
     ),
     Property(
         "slo.abort",
         Kind.DURATION,
         "0",
-        "A run ends if it misses an objective of slo for this long; 0 means never.",
+        "A run ends if it misses an SLO for this long; 0 means never.",
         _RUN,
         flag="--slo-abort",
         example="10s",

@@ -219,7 +219,7 @@ class RunSettings:
         operations = _records_to_load(config) if command == "load" else _operations_to_run(config, staged=bool(stages))
         target = config.number("target")
         if 0 < target < _LEAST_TARGET:
-            raise config.error("target", f"{shown(target)} is too small; the least is {_LEAST_TARGET} per second")
+            raise config.error("target", f"{shown(target)} is too small; the minimum is {_LEAST_TARGET} per second")
         paced = paced or bool(target or stages)
         latency, latency_warnings = _latency(config, paced=paced)
         warnings += [*latency_warnings, *_warnings_without_effect(config, paced=paced)]
@@ -338,7 +338,7 @@ def _check_transactions(config: Config) -> None:
     if config.text("tikv.cf") != "default":
         raise clash(config, "transactions cannot select a column family", "tikv.cf", "tikv.type")
     if config.integer("tikv.ttl"):
-        raise clash(config, "data of transactions cannot expire", "tikv.ttl", "tikv.type")
+        raise clash(config, "transactional data cannot expire", "tikv.ttl", "tikv.type")
     if config.text("tikv.apiversion") == "V1TTL":
         raise clash(config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type")
 
@@ -423,14 +423,14 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
     if command == "load":
         return (), ["stages are only for runs: this load uses target"]
     if config.number("target"):
-        raise clash(config, "both set the rate; use only one", "stages", "target")
+        raise clash(config, "both set the target rate; use only one", "stages", "target")
     try:
         stages = parse_stages(texts)
     except ValueError as error:
         raise config.error("stages", str(error)) from None
     given = config.rank("operationcount") >= config.rank("stages") and config.integer("operationcount")
     if given:
-        reason = "the stages define the length of the run"
+        reason = "the stages define the duration of the run"
         return stages, [no_effect("operationcount", reason, f"operationcount is not used: {reason}")]
     return stages, []
 
@@ -449,7 +449,7 @@ def _operations_to_run(config: Config, *, staged: bool) -> int | None:
     only_time = is_timed and (by_flag or config.is_example("operationcount"))
     count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
-        reason = "and there is no time limit; write operationcount=N or maxexecutiontime=SECONDS"
+        reason = "and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"
         raise config.error("operationcount", f"{_zero_or_unset(config, 'operationcount')} {reason}")
     return count or None
 
@@ -466,7 +466,7 @@ def _shard(config: Config) -> Shard:
     except ValueError as error:
         raise config.error("shard", printable(str(error))) from None
     if not shard.is_whole and config.value("seed") is None:
-        reason = "all shards must draw from the same seed; give each of them the same --seed N"
+        reason = "all shards must use the same seed; give each of them the same --seed N"
         raise error_about(("seed",), config.error("shard", reason))
     if not shard.is_whole and config.number("deleteproportion") > 0:
         reason = "shards cannot delete records, because the others would still read them"
@@ -510,7 +510,9 @@ def is_cache(config: Config) -> bool:
 
 def _check_misses(config: Config) -> None:
     if is_cache(config) and config.text("dataintegrity") != "false":
-        raise clash(config, "a run that checks values takes each miss for wrong data", "allowmisses", "dataintegrity")
+        raise clash(
+            config, "a run that checks values counts each missing record as wrong data", "allowmisses", "dataintegrity"
+        )
 
 
 def _check_scan_lengths(config: Config) -> None:
@@ -525,7 +527,7 @@ def _check_exponential(config: Config) -> None:
     if not 0.001 <= percentile < 100:
         raise config.error("exponential.percentile", f"{shown(percentile)} is not from 0.001 to less than 100")
     if frac < 0.000001:
-        raise config.error("exponential.frac", f"{shown(frac)} is too small; the least is 0.000001")
+        raise config.error("exponential.frac", f"{shown(frac)} is too small; the minimum is 0.000001")
 
 
 def _check_integrity(config: Config) -> None:
@@ -633,7 +635,7 @@ def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
     """Warnings about properties that need another one."""
     needs = {} if paced else dict.fromkeys(("arrivals", "catchup"), "a target rate (--target or --stages)")
     if not config.items("slo"):
-        needs["slo.abort"] = "an objective (--slo)"
+        needs["slo.abort"] = "an SLO (--slo)"
     return [
         no_effect(name, f"it needs {needed}", f"{_value_and_origin(config, name)} has no effect without {needed}")
         for name, needed in needs.items()
@@ -649,7 +651,7 @@ def _latency(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
     if wanted is Latency.INTENDED:
         where = config.origin("measurement.interval")
         return Latency.OP, [
-            f"{where}: measurement.interval: intended latency needs a target; service time is shown instead"
+            f"{where}: measurement.interval: intended latency needs a target rate; service time is shown instead"
         ]
     return Latency.OP, []
 

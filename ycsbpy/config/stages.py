@@ -36,7 +36,7 @@ def parse_stages(items: Sequence[str]) -> tuple[Stage, ...]:
         except ValueError:
             raise ValueError(f'"{printable(item, 40)}" is not a stage; write LENGTH:RATE, such as 30s:1000') from None
         if not 0 <= next_rate <= MAX_RATE:
-            raise ValueError(f"{printable(item, 40)}: a rate is from 0 to {MAX_RATE:,.0f} per second")
+            raise ValueError(f"{printable(item, 40)}: a target rate must be from 0 to {MAX_RATE:,.0f} per second")
         if seconds:
             stages.append(Stage(seconds, rate, next_rate))
         rate = next_rate

@@ -130,10 +130,10 @@ def parse_duration(text: str) -> float:
     if _NUMBER.fullmatch(text) and 0 <= float(text) <= _LONGEST_TIME:
         return float(text)
     if len(text) > _LONGEST_NUMBER or not _DURATION.fullmatch(text):
-        raise ValueError(f"{_quoted(text)} is not a time; write for example 30s, 5m or 1h")
+        raise ValueError(f"{_quoted(text)} is not a duration; write for example 30s, 5m or 1h")
     seconds = sum(float(number) * _SECONDS[unit] for number, unit in _DURATION_PART.findall(text))
     if seconds > _LONGEST_TIME:
-        raise ValueError(f"{_quoted(text)} is too long; the most is {shown(_LONGEST_TIME)} s")
+        raise ValueError(f"{_quoted(text)} is too long; the maximum is {shown(_LONGEST_TIME)} s")
     return round(seconds, 9)
 
 
@@ -216,9 +216,9 @@ def _meant_number(text: str) -> str | None:
 
 def _check_range(value: float, bounds: Bounds) -> None:
     if bounds.minimum is not None and value < bounds.minimum:
-        raise ValueError(f"{shown(value)} is too small; the least is {shown(bounds.minimum)}")
+        raise ValueError(f"{shown(value)} is too small; the minimum is {shown(bounds.minimum)}")
     if bounds.maximum is not None and value > bounds.maximum:
-        raise ValueError(f"{shown(value)} is too large; the most is {shown(bounds.maximum)}")
+        raise ValueError(f"{shown(value)} is too large; the maximum is {shown(bounds.maximum)}")
 
 
 def _boolean(text: str, _bounds: Bounds) -> bool:
@@ -294,9 +294,9 @@ def _items(text: str, bounds: Bounds) -> tuple[str, ...]:
 
 def _check_length(length: int, unit: str, bounds: Bounds) -> None:
     if bounds.minimum is not None and length < bounds.minimum:
-        raise ValueError("is empty" if length == 0 else f"has {length} {unit}; the least is {shown(bounds.minimum)}")
+        raise ValueError("is empty" if length == 0 else f"has {length} {unit}; the minimum is {shown(bounds.minimum)}")
     if bounds.maximum is not None and length > bounds.maximum:
-        raise ValueError(f"has {length} {unit}; the most is {shown(bounds.maximum)}")
+        raise ValueError(f"has {length} {unit}; the maximum is {shown(bounds.maximum)}")
 
 
 _PARSERS: dict[Kind, Callable[[str, Bounds], Value]] = {

@@ -52,9 +52,9 @@ RENEWAL_S = 10.0
 
 _REFUSALS = {
     "begin": "transactions need tikv.type=txn",
-    "ended": "the transaction has ended; await all of its calls before",
+    "ended": "the transaction has ended; await all of its calls before it ends",
     "ttl": "TiKV has a time to live only for tikv.type=raw",
-    "ttl in sql": "an SQL server has no time to live; leave out ttl, and keep the end in the value",
+    "ttl in sql": "an SQL server has no time to live; leave out ttl, and store the expiry time in the value",
     "swap": "compare-and-swap needs tikv.type=raw; in a transaction, get the key and put it",
     "atomic": "compare-and-swap needs the atomic mode for all writes; write Scenario(…, atomic=True)",
 }

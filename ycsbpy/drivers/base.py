@@ -166,7 +166,7 @@ class Driver(DriverBase):
 
         ``atomic`` is TiKV's atomic mode for raw writes, which compare-and-swap needs. Without ``read_timestamps``, a
         ``get`` outside of a transaction may take the newest value without asking for a timestamp."""
-        raise NotSupportedError(f"the driver {self.name} has no calls on keys and values, which scenarios need")
+        raise NotSupportedError(f"the driver {self.name} has no key-value API, which scenarios need")
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]

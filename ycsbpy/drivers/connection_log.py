@@ -86,7 +86,7 @@ class ConnectionLog:
         for place, reason in self._left_out.items():
             yield make_problem(Kind.SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
         for (place, advice), count in self._displaced.items():
-            text = f"{count:,} made room for others on {place}, and preparing is part of the latency; {advice}"
+            text = f"{count:,} evicted on {place}, and preparing is part of the latency; {advice}"
             yield make_problem(Kind.STATEMENTS_NOT_KEPT, text)
         if self.pooler_with_settings:
             yield make_problem(

@@ -169,7 +169,7 @@ def _unknown_driver(name: str) -> UsageError:
     if ":" in name or "@" in name or is_connection_string:  # it is not quoted, because it can have a password
         return UsageError(
             "the database is neither a name nor a URL such as postgres://USER@HOST/DATABASE; for TiKV, write --pd "
-            "HOST:PORT; in --vary, a URL with commas stands in double quotes"
+            "HOST:PORT; in --vary, put a URL with commas in double quotes"
         )
     if "=" in name:
         return UsageError(f"{name} is a property, not a database; write -p {name}")

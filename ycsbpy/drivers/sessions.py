@@ -36,7 +36,7 @@ __all__ = [
 ]
 
 CANNOT_WRITE = "a check cannot write, and neither can a function of before_run without writes=True"
-NO_KEYS_BESIDE_TABLES = "a scenario with tables= has no calls on keys and values; write db.sql(…), or leave out tables="
+NO_KEYS_BESIDE_TABLES = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
 MOST_RESULT_BYTES = 256 << 20
 """In the answer to one call."""
 UNMEASURED_S = 3600.0

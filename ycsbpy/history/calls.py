@@ -122,7 +122,7 @@ def _parsed(line: dict[str, Any]) -> Call | None:
     began, ended = _nanoseconds(line, "began_ns"), _nanoseconds(line, "ended_ns")
     if ended < began:
         raise ValueError("the call ends before it begins")
-    key = str(member(line, "key", (str, int), "a text"))
-    value = None if line.get("value", "") is None else str(member(line, "value", (str, int), "a text or null"))
+    key = str(member(line, "key", (str, int), "a string"))
+    value = None if line.get("value", "") is None else str(member(line, "value", (str, int), "a string or null"))
     unknown = outcome is Outcome.UNKNOWN
     return Call(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)

@@ -31,7 +31,9 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
     conflicts = sum(count.count for count in run.errors if count.error in _CONFLICTS)
     if not conflicts or conflicts != ended.failed or ended.unknown or not ended.ok:
         return document
-    advice = "on TiKV, txn.retries repeats such transactions; --allow-errors 0 makes them fail the run"
+    advice = (
+        "on TiKV, txn.retries sets how often such transactions are retried; --allow-errors 0 makes them fail the run"
+    )
     warning = make_problem(Kind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
     problems = worst_first((warning, *(problem for problem in run.problems if problem.kind != Kind.OPERATIONS_FAILED)))
     return revised(document, phases=(*earlier, replace(run, problems=problems)))

@@ -150,7 +150,7 @@ class Database:
     def drop_question(self, *, all_keys: bool) -> str:
         """What the user has to confirm."""
         question = f"Delete the table {printable(self.config.text('table'))} from {self.choice.name}"
-        return f"{question}, also if no benchmark wrote it?" if all_keys else f"{question}?"
+        return f"{question}, even if no benchmark wrote it?" if all_keys else f"{question}?"
 
     # -- writing
 

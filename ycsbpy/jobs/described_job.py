@@ -64,14 +64,12 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
     if not is_described(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
             config.for_command("load")  # its refusal says more
-        raise NotSupportedError(
-            "--resume: needs a database that keeps the progress of loads, without --ignore-manifest"
-        )
+        raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
 
     def make(rest: Config) -> Job:
         job = Job.of("load", database, rest, driver=driver)
         if not job.follows_properties:
-            raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no progress (describes_table)")
+            raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no checkpoints (describes_table)")
         return job
 
     return _job_to_complete(

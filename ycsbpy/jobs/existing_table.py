@@ -47,7 +47,7 @@ def described(database: str, config: Config, *, driver: DriverBase | None = None
 
 def unread(config: Config, error: Exception) -> Config:
     """The configuration for workers whose client cannot reach the database."""
-    reason = f"this machine cannot read the description of the table ({error})"
+    reason = f"this machine cannot read the manifest of the table ({error})"
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
 

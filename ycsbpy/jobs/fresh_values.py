@@ -33,13 +33,13 @@ def equal_values(job: Job, driver: DriverBase) -> Problem | None:
     if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_equal_writes:
         return None
     if job.config.text("dataintegrity") == "true":
-        why = "with dataintegrity=true, each update stores the value that is there"
+        why = "with dataintegrity=true, each update stores the value that the record already has"
     elif job.settings.seed is None:
         return None
     elif job.config.value("valueseed") is not None:
-        why = "with seed and valueseed, a repeated run stores the values that are there"
+        why = "with seed and valueseed, a repeated run stores the values that the records already have"
     elif type(workload)._ycsbpy_seed_values is Workload._ycsbpy_seed_values:  # noqa: SLF001
-        why = "with the same seed, a repeated run of this workload may store the values that are there"
+        why = "with the same seed, a repeated run of this workload may store the values that the records already have"
     else:
         return None
     return make_problem(

@@ -128,7 +128,7 @@ class Job:
             config = config.for_command(command)
         objectives = objectives_of(config)
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in objectives):
-            config = config.with_value("allowerrors", "100%", "the objective for errors")  # which sets the limit
+            config = config.with_value("allowerrors", "100%", "the SLO for errors")  # which sets the limit
         settings = RunSettings.from_config(config, command, paced=paced)
         if settings.threadcount < settings.shard.count:
             config = _with_client_for_each_shard(config, settings.shard.count)

@@ -79,7 +79,7 @@ def measurement_files(job: Job) -> list[NamedFile]:
     """The files that the properties of a job ask for. A prefix stands for all files that it can lead to."""
     outputs = job.outputs
     files = [
-        *named("the final figures", outputs.tables_file),
+        *named("the final results", outputs.tables_file),
         *named("the raw lines", outputs.raw_file),
         *named("the interval log", outputs.hlog),
         *named("the history", outputs.history),

@@ -93,7 +93,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
     servers_lost = 0 if keeper is None else keeper.disturbances.servers_lost
     try:
         if isinstance(keeper, StepsKeeper) and (gone := await keeper.take_back_lost_blocks()):
-            text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume goes on"
+            text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
         await running.stop.unless_requested(life_of(job.workload).finish_load(driver, table, running.say))
     except (ClusterError, RunError, UsageError) as error:
@@ -102,7 +102,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
         return _incomplete(running, f"after_load was stopped; {_ADVICE}")
     if keeper is not None and keeper.disturbances.servers_lost > servers_lost:
         await keeper.take_back(keeper.part.end - 1)
-        return _incomplete(running, "connections broke at the end of the load; load --resume goes on")
+        return _incomplete(running, "connections broke at the end of the load; load --resume continues it")
     return None
 
 

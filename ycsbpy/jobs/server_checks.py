@@ -82,7 +82,7 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
         if completion.otherwise is not None and database.capabilities.has_server:
             await _check_exists(ready.table)
     elif running.job.command == "load" and not ready.is_new:
-        raise NotSupportedError(f"--resume: the driver {ready.driver.name} keeps no progress of loads")
+        raise NotSupportedError(f"--resume: the driver {ready.driver.name} stores no load checkpoints")
     running.job = running.job.completed(config)
     check_files(running.job)
     if database.reconfigure(running.job.database_config):  # a driver cannot change the form of its records

@@ -142,7 +142,7 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     for region_id, problem in reads.refused.items():
         by_problem.setdefault(problem, []).append(region_id)
     findings += [
-        Finding("leader does not read", f"{_regions(ids)}: the leader refuses reads ({problem})", tuple(ids))
+        Finding("leader does not read", f"{_regions(ids)}: the leader rejects reads ({problem})", tuple(ids))
         for problem, ids in sorted(by_problem.items())
     ]
     warnings = verdict.warnings

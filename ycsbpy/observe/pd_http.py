@@ -84,7 +84,7 @@ class PdHttp:
             pairs = [(each["key"], each.get("value", "")) for each in answer.get("kvs", ())]
             return {b64decode(key).decode(): b64decode(value).decode() for key, value in pairs}
         except (AttributeError, KeyError, TypeError, ValueError):
-            raise ClusterError("PD sent an unexpected answer: /v3/kv/range") from None
+            raise ClusterError("PD sent an unexpected response: /v3/kv/range") from None
 
     def healthy(self) -> bool:
         """Whether a PD answers and has a leader."""
@@ -144,7 +144,7 @@ class PdHttp:
                     raise answered from None
                 refusal = refusal or answered
             except HTTPException:
-                problem = f"{endpoint}: its answer is not HTTP/1"
+                problem = f"{endpoint}: its response is not HTTP/1"
             except (OSError, ValueError) as error:
                 reason = getattr(error, "reason", error)
                 problem = f"{endpoint}: {getattr(reason, 'strerror', None) or reason}"

@@ -133,7 +133,7 @@ def _reading_answers() -> Iterator[None]:
     try:
         yield
     except (AttributeError, KeyError, TypeError, ValueError) as error:
-        raise ClusterError(f"PD sent an unexpected answer: {type(error).__name__} {error}") from None
+        raise ClusterError(f"PD sent an unexpected response: {type(error).__name__} {error}") from None
 
 
 @_reading_answers()

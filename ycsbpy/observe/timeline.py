@@ -83,7 +83,7 @@ def look(pd: PdHttp) -> Sample:
     stats = pd.get("/stats/region?count")
     operators = pd.get("/operators")
     if not isinstance(stats, dict):
-        raise ClusterError("PD sent an unexpected answer: /stats/region")
+        raise ClusterError("PD sent an unexpected response: /stats/region")
     return Sample(0.0, stores, int(stats.get("count", 0)), len(operators or []))
 
 

@@ -132,7 +132,7 @@ class Blocks:
         """Send the inserts that wait, and complete the entry in the log."""
         await transaction.send_rest()
         if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
-            raise UsageError("a statement has rolled the block of the load back; leave transactions to ycsbpy")
+            raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
     def _block(self, first: int) -> range:
         return range(first, min(first + self.size, self.records.stop))

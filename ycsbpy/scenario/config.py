@@ -187,7 +187,12 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
             Property(f"weight.{name}", Kind.FLOAT, shown(float(step.weight)), "Its weight.", minimum=0, maximum=1e18)
             for name, step in scenario.operations.items()
         ),
-        Property("scenario.readtimestamps", Kind.BOOL, timestamps, "Whether a lone get asks PD for a timestamp."),
+        Property(
+            "scenario.readtimestamps",
+            Kind.BOOL,
+            timestamps,
+            "Whether a get outside a transaction asks PD for a timestamp.",
+        ),
         Property(CHECKSUM, Kind.TEXT, checksum, "Shows whether two results are of the same scenario."),
     ]
 

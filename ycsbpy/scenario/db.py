@@ -176,7 +176,7 @@ class Db(DbCalls):
         if hasattr(self._calls, "end_record"):  # a block of a load is one transaction anyway
             return self._combined(_without_rollback(work(self, *arguments)), 0)
         if self._outer is not None:
-            raise UsageError("this is a transaction already")
+            raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
             raise UsageError(f"isolation must be one of {', '.join(ISOLATION_LEVELS)}, not {isolation!r:.40}")
         if not table.is_raw:

@@ -106,7 +106,7 @@ def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, call
     if tables := table_names(scenario, config):
         yield f"tables   {printable(', '.join(tables), 400)}"
     elif "sql" in calls and calls != ALL_CALLS:
-        yield f"table    {workload.table}, created by the first call on keys, if there is one"
+        yield f"table    {workload.table}, created by the first key-value call, if there is one"
     elif "keys" in calls:
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
@@ -160,7 +160,7 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
     if len(operation.calls) > _SHOWN_CALLS:
         yield f"  and {counted(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
     if operation.needs_server:
-        yield "  what follows depends on the server's answers"
+        yield "  what follows depends on the server's responses"
     if operation.result.outcome:
         yield f"  failed: {safe_text(operation.result.detail or operation.result.error)}"
 

@@ -49,7 +49,9 @@ def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
                 f'{operation}: expect takes names as results print them, such as "deadlock", not {name!r:.40}'
             )
         if name in _NO_REFUSALS or name.startswith("raised_"):
-            raise UsageError(f"{operation}: {name} cannot be expected, because it is no refusal of a server")
+            raise UsageError(
+                f"{operation}: {name} cannot be expected, because it is not an error that a server returns"
+            )
     return frozenset(names)
 
 

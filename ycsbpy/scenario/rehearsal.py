@@ -177,7 +177,7 @@ class _NotingAccess:
                 if "sql" in self.own_calls:
                     raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
                 instead = " or ".join(f"db.{call}(…)" for call in sorted(self.own_calls))
-                raise NotSupportedError(f"this database has no calls on keys and values; write {instead}")
+                raise NotSupportedError(f"this database has no key-value API; write {instead}")
             return partial(self._call, name)
         if name not in self.own_calls:
             raise AttributeError(name)

@@ -46,7 +46,7 @@ class Script:
             with path.open("rb") as file:
                 source = file.read(_MOST_BYTES + 1)
         except (OSError, RuntimeError, ValueError) as error:
-            hint = f"; for the shipped model, write {Path(name).stem}" if Path(name).stem in models else ""
+            hint = f"; for the built-in scenario, write {Path(name).stem}" if Path(name).stem in models else ""
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
         if len(source) > _MOST_BYTES:
             raise UsageError(f"{printable(name)}: a scenario can have at most {_MOST_BYTES >> 20} MiB")
@@ -98,7 +98,7 @@ def scenario_in(script: Script) -> Scenario:
             loaded = _loaded_scripts[script.path, script.source] = _run(script.path, script.source)
         if loaded.modules.checksum != script.modules:
             name = printable(script.path)
-            raise UsageError(f"{name}: the modules beside it are not those with which the command has begun")
+            raise UsageError(f"{name}: the modules beside it have changed since the command started")
         loaded.modules.use()
         return loaded.scenario
 

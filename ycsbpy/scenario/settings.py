@@ -56,7 +56,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
             yield no_effect(name, f"it is for TiKV, not for {database}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
     if is_pessimistic and not capabilities.locks_keys and not settings.is_raw:
-        yield f"{database} has no locks: a pessimistic transaction does not wait, but is repeated after a conflict"
+        yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 
 def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:

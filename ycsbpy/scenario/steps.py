@@ -53,7 +53,7 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     """The table on which the calls of a scenario's ``db`` work. Raises ``NotSupportedError`` if the driver has no calls
     on keys."""
     if not isinstance(driver, Driver):
-        raise NotSupportedError(f"{driver.name} has no calls on keys and values, which a scenario needs")
+        raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = CallSettings.of(config, capabilities_of(driver))
     access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=settings.read_timestamps)
     table = Table(

@@ -15,7 +15,7 @@ __all__ = ["AUTO", "WORKERS", "workers_of", "workers_property"]
 AUTO = "auto"
 WORKERS = "workers"
 """A property of each scenario, unless a parameter or a driver's property has this name."""
-_ABOUT_WORKERS = "The processes that run the scenario without --workers: a number or auto."
+_ABOUT_WORKERS = "How many worker processes run the scenario if --workers is not given: a number or auto."
 
 
 def workers_property(*, is_shipped: bool) -> Property:

@@ -122,7 +122,7 @@ class ScenarioWorkload(StepSource, Workload):
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
-            raise NotSupportedError(f"the driver {driver.name} has no calls on keys and values, which scenarios need")
+            raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
         self._calls_of_database = capabilities_of(driver).scenario_calls
         if check_command := capabilities_of(driver).check_command:
             self._check_command = partial(check_command, driver)
@@ -131,7 +131,7 @@ class ScenarioWorkload(StepSource, Workload):
         if self.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             advice = advise_databases(self.script, self.config)
-            raise NotSupportedError(f"{database} has only calls on keys, and this scenario has tables; {advice}")
+            raise NotSupportedError(f"{database} has only the key-value API, and this scenario has tables; {advice}")
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             with_parameters(step, self.scenario, self.config)
 

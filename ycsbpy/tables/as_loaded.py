@@ -40,7 +40,7 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
         wanted = await exist(driver, _workload_for_keys(Description.of(config), table.name), first)
         if not all(wanted) or all(await exist(driver, _workload_for_keys(stored, table.name), first)):
             raise
-    config = config.with_warning(f"another tool has loaded {table} anew, so its description is not used")
+    config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 

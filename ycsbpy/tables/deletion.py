@@ -67,7 +67,7 @@ class Dropped:
         elif self.deleted or self.was_described:
             line = f"dropped the table {table}: {counted(self.deleted, 'key')}"
         if self.was_described:
-            line += " and dropped its description" if self._is_emptied else " and its description"
+            line += " and dropped its manifest" if self._is_emptied else " and its manifest"
         if self.kept:
             line += f"\nkept {counted(self.kept, 'key')} of another table or application (--all-keys deletes them)"
             line += f"\nthe first: {repr(self.example[:60])[1:]}"
@@ -208,7 +208,7 @@ class Deletion:
     def refuse(self, reason: str) -> None:
         if not self.all_keys:
             raise UsageError(
-                f"{self._table} is not that of a benchmark, so it stays: {reason}; drop --all-keys drops it anyway"
+                f"{self._table} is not a benchmark table, so it stays: {reason}; drop --all-keys drops it anyway"
             )
 
     def _tell_progress(self, progress: str) -> None:

@@ -211,7 +211,9 @@ class Description:
         wanted, loaded = usual | description_of(config), {**usual, **self.properties}
         for name in (*(self.of_schema or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
-                _raise_contradiction(config, name, f"was created with {printable(stored)}; repeat that, or drop it")
+                _raise_contradiction(
+                    config, name, f"was created with {printable(stored)}; use the same setting, or drop the table"
+                )
 
     def applies_to(self, config: Config) -> bool:
         """Whether the workload of a command uses the records of this load."""
@@ -270,8 +272,8 @@ class Description:
                 continue
             if not is_explicit(config, name):
                 if MASK in stored and stored != wanted[name]:
-                    raise config.error(name, f"the table {table} was loaded with a secret in it; repeat the value")
-                where = f"the description of the table {table}"
+                    raise config.error(name, f"the table {table} was loaded with a secret in it; pass the value again")
+                where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
             elif stored not in (wanted[name], masked_broadly(name, wanted[name])):
                 _raise_contradiction(config, name, f"was loaded with {printable(stored)}; {advice}")
@@ -297,7 +299,7 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
     table = printable(config.text("table"))
     description = Description.parse(text, table)
     if description is None and text.startswith('{"'):  # null stores have a row for every key
-        reason = f"this version cannot read the description of the table {table}"
+        reason = f"this version cannot read the manifest of the table {table}"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
     if description is None or not description.applies_to(config):
         return config

@@ -116,7 +116,7 @@ async def on_remaining(
         report(make_problem(Kind.RECORDS_IN_DOUBT, doubt))
     lost = sum(map(known_gaps(workload).count_outside, deleted.kept(range(wanted.start, records.start))))
     if lost and table is not None and table.keeps_notes:
-        text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has noted such deletes"
+        text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
         is_allowed = may_miss(job, lost, lost + len(records))
         report(make_problem(Kind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:

@@ -130,7 +130,7 @@ class LoadCheck:
         job, table, part = self._job, self._table, self._keeper.part
         if self._keeper.is_in_doubt and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
-            remedy = self._remedy("repeats the whole load if that is harmless, or says how to start anew")
+            remedy = self._remedy("repeats the whole load if that is harmless, or says how to start over")
             return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or expires(job.config, job.workload):
             return None

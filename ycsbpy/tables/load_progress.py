@@ -143,7 +143,7 @@ class ProgressKeeper(Silent):
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
         await table.delete(*outdated)
         if reason := await table.write(DESCRIPTION, new.text()):
-            warn(f"the description of {table} was not stored ({reason}), so later commands need its properties")
+            warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._first_of_note(parts)
         if not self.earlier:
             self.disturbances.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)

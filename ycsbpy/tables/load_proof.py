@@ -51,10 +51,10 @@ class Rest(NamedTuple):
 def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> str:
     """Advice for a load that cannot be continued. ycsbpy can delete only named tables, and what calls on keys write."""
     if has_only_keys:
-        return "to start anew, delete its keys with ycsbpy drop, and load without --resume"
+        return "to start over, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names:
-        return "start anew with load -p dropdata=true, without --resume"
-    return "to start anew, remove what the load has written, and load without --resume"
+        return "start over with load -p dropdata=true, without --resume"
+    return "to start over, remove what the load has written, and load without --resume"
 
 
 async def why_log_proves_nothing(table: Table) -> str:
@@ -88,7 +88,7 @@ async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
     if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
     if await table.is_empty() and await _has_tables(table):
-        raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, loads anew")
+        raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, reloads them")
 
 
 async def _has_tables(table: Table) -> bool:
@@ -105,7 +105,7 @@ async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own:
         start = missing[0].start
     reason = ""
     if log.is_torn:
-        reason = "a statement of the load has committed a part of a block"
+        reason = "a statement of the load has committed a part of a batch"
     elif _has_skipped_records(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
     elif start < own.end and not await table.is_empty():

@@ -114,7 +114,7 @@ class Inventory:
         notes, table = await self.notes(), self.table
         description = Description.parse(notes.get(DESCRIPTION, ""), table)
         if description is not None and not description.is_scenario:
-            raise UsageError(f"the table {printable(table)} is that of another workload; name another with --table")
+            raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
         stored = self._unstored or CreatedNote.parse(notes.get(CREATED, ""), table)
         return await self._ownership_by(stored, notes[DESCRIPTION] if description else "")
 
@@ -192,7 +192,7 @@ class Inventory:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
         if other := await self._other_owner(state):
             return f"a load or a sweep with --table {other} has created {names}"
-        reason = f"by its notes, this scenario's load has not created {names}"
+        reason = f"according to the metadata, this scenario's load has not created {names}"
         if state.note.tables.keys() & state.foreign:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
         if state.stored is not None and state.stored.tables.keys() & state.foreign:

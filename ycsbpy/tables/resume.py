@@ -43,7 +43,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config, description = config.without("dropdata"), table.description
     if description is None:
         if not await table.is_empty():
-            raise _refusal(config, f"has records, but no description of their load; {_ADVICE_TO_LOAD_ANEW}")
+            raise _refusal(config, f"has records, but no manifest of their load; {_ADVICE_TO_LOAD_ANEW}")
         return config
     config = _with_description(config, description)
     stored = stored_parts(table, config)
@@ -53,7 +53,9 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     if not same:  # machines that share a load may each have their own recordcount
         description.taken(config, {"recordcount": description.properties["recordcount"]}, _ADVICE_TO_KEEP)
         if None in stored.values():
-            raise _refusal(config, "was loaded with another batch.size, insertcount or shard; repeat those of the load")
+            raise _refusal(
+                config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
+            )
     config = _with_range(config, same, parts)
     own = Part.of(config)
     start = min(own.end, _next_record(config, own, parts))
@@ -86,7 +88,7 @@ def _with_description(config: Config, description: Description) -> Config:
     if changes := description.changed_parameters(config):
         raise _refusal(config, f"was loaded {changes}; {_ADVICE_TO_LOAD_ANEW}")
     if names := description.missing_secrets(config):
-        raise _refusal(config, f"has not stored the secret value of {' and '.join(names)}; repeat it with -p")
+        raise _refusal(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
     if (names := description.other_secrets(config)) and not config.boolean("force"):
         raise _refusal(config, f"was loaded with another value of {names[0]}; --force continues with this one")
     values = {**description.properties, **description.of_load}
@@ -123,7 +125,7 @@ def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
     alike = [part for part in begun if (part.shards, part.batch) == (own.shards, own.batch)]
     if begun and not alike and (own.shards > 1 or len(parts) < begun[0].shards):
         shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
-        raise _refusal(config, f"was loaded with --shard {shard} and batch.size={batch}; repeat them")
+        raise _refusal(config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values")
     return max((part.next for part in alike if part.shard == own.shard), default=own.first)
 
 

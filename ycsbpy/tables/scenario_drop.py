@@ -48,7 +48,7 @@ class ScenarioDrop:
         place = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
         if database := await self._own.database_name():
             place = f"the database {printable(database)} of {place}"
-        lines = [f"From {place}, this deletes:", *map(_WRAPPER.fill, doomed or ["only the notes about the scenario"])]
+        lines = [f"From {place}, this deletes:", *map(_WRAPPER.fill, doomed or ["only the scenario's metadata"])]
         if staying := await self._staying(state, kept):
             lines += ["It keeps:", *map(_WRAPPER.fill, staying)]
         return "\n".join([*lines, "Delete?"])

@@ -107,8 +107,8 @@ class ScenarioLife(Life):
             is_new_load = not (job.drops or adds_records)
             if is_new_load and found and found.note.is_ready and found.ours and not await table.is_empty():
                 raise UsageError(
-                    f"an earlier load has filled {own.inventory.names_text(found.ours)}; -p dropdata=true loads "
-                    "anew, and --resume continues that load"
+                    f"an earlier load has filled {own.inventory.names_text(found.ours)}; -p dropdata=true starts "
+                    "over, and --resume continues that load"
                 )
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)

@@ -76,7 +76,7 @@ def _state_by_progress(table: Table, config: Config, records: range | None) -> T
     parts = [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
     if not parts:
         if is_of_scenario and not table.is_cached and not any(name.startswith(PREFIX) for name in table.notes):
-            return _lost(table, f"a command has lost {table}, or the database has lost the progress of its load")
+            return _lost(table, f"a command has lost {table}, or the database has lost its load checkpoint")
         return TableState(Condition.NOT_LOADED)
     if text := unfinished_steps_text(table, parts):
         return TableState(Condition.INCOMPLETE, text)

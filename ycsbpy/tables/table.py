@@ -67,7 +67,7 @@ class Table:
                 self.notes = await self.catalog.notes(self.name)
             self.known |= self.notes
         except ClusterError as error:
-            reason = f"what load has stored about the table cannot be read: {error} (--ignore-manifest skips it)"
+            reason = f"the table's metadata cannot be read: {error} (--ignore-manifest skips it)"
             raise ClusterError(reason) from None
 
     @property

@@ -136,7 +136,7 @@ async def check_not_dropped(table: Table) -> None:
         raise _refusal(table, other, "is dropping it")
     if DROPPING in table.notes:
         raise RunError(
-            f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table anew"
+            f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table again"
         )
 
 
@@ -206,7 +206,7 @@ class Presence:
         if self._table.keeps_notes and self._is_overdue():
             await self.beat()
         if self._table.is_lost:
-            raise RunError(f"another command has taken {self._table} while this one stood still, so this one stops")
+            raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
     async def look_between_beats(self) -> None:
         """Look now. A beat at the same time would change the note while it is read."""
@@ -256,7 +256,7 @@ class Presence:
         # Store the description last: as long as it is missing, the next look restores the notes again.
         for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
-                text = f"those about {table} were gone, and were stored again; allowmisses takes that for an eviction"
+                text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
                 self._tell_once(make_problem(Kind.NOTES_EVICTED, text))
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
@@ -286,12 +286,12 @@ class Presence:
     def _why_gone(self) -> str:
         table = self._table
         if DROPPING in table.notes:
-            return "a drop has taken it while this command stood still"
+            return "a drop has taken it while this command was stalled"
         if table.description is None:
-            return f"its notes are gone, so it was dropped, or the database has lost its data ({FOR_A_CACHE})"
+            return f"its metadata is gone, so it was dropped, or the database has lost its data ({FOR_A_CACHE})"
         if not self._is_described():
-            return "it was loaded with other records while this command stood still"
-        return "the note of this command is gone, so another one has taken it, or the database has lost data"
+            return "it was loaded with other records while this command was stalled"
+        return "this command's metadata is gone, so another command has taken the table, or the database has lost data"
 
     def _stop_for_lost_table(self, why: str) -> None:
         self._table.is_lost = True

@@ -92,7 +92,7 @@ class Workload(ABC):
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
         """Return operation ``number`` with the given kind. All operations of a batch have the kind of the first one."""
-        raise NotSupportedError(f"batch.size: {type(self).__name__} draws no batches; write 1")
+        raise NotSupportedError(f"batch.size: {type(self).__name__} generates no batches; write 1")
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:  # noqa: B027  optional
         """An operation ended. If it is an insert with the outcome ``OK``, later operations may read the record."""

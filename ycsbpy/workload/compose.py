@@ -98,7 +98,7 @@ class Keys:
         """Draw ``count`` numbers of ``records`` records, from 0. Raises ``PropertyError`` for what is not possible and
         ``ValueError`` where there are no records."""
         if records < 1:
-            raise ValueError("there are no records to draw from")
+            raise ValueError("there are no records to choose from")
         drawn = {"recordcount": records, "operationcount": count, "fieldlength": 1, "fieldcount": 1}
         workload = _workload(seed, {**drawn, **Mix(read=1).properties(), **self.properties()})
         return (workload.draw(Phase.RUN, number).key_number for number in range(count))

@@ -69,7 +69,7 @@ def traced(
                 operation.kind = OpKind.INSERT  # which a replay also sends without a read
             yield line_of(operation, None if due_ns is None else due_ns(number))
         elif number and not number % (most // _SAY_TIMES):
-            say(f"{number:,} of {first:,} earlier operations drawn …")
+            say(f"{number:,} of {first:,} earlier operations generated …")
 
 
 class ReplayWorkload(Workload):

@@ -34,7 +34,7 @@ FILES = {
 
 CASES = {
     # name: (arguments, exit code, a pattern that the line matches)
-    "missing file": (["load", "-P", "workloadz"], 2, "-P workloadz: no such file.*shipped are"),
+    "missing file": (["load", "-P", "workloadz"], 2, "-P workloadz: no such file.*the built-in ones are"),
     "property for a database": (["load", "recordcount=5"], 2, "write -p recordcount=5"),
     "missing path": (["load", "-P", "{tmp}/none"], 2, "{tmp}/none: no such file"),
     "folder for a file": (["load", "-P", "{tmp}"], 2, "{tmp}: is a folder"),
@@ -68,7 +68,7 @@ CASES = {
         "histogram.txt:1",
     ),
     "transactions with a time to live": (
-        ["load", "-P", "workloada", "-p", "tikv.type=txn", "-p", "tikv.ttl=5"], 2, "data of transactions cannot expire",
+        ["load", "-P", "workloada", "-p", "tikv.type=txn", "-p", "tikv.ttl=5"], 2, "transactional data cannot expire",
     ),
     "api v2": (
         ["load", "-P", "workloada", "-p", "tikv.apiversion=V2", "-p", "tikv.driver=tikv-client"], 2, "tikv.apiversion",

@@ -539,7 +539,7 @@ def test_invalid_calls(state: Path) -> None:
         assert home.socket.stat().st_mode & 0o777 == 0o600
         with pytest.raises(UsageError, match="unknown playground command 'dance'"):
             playground._call("dance")
-        with pytest.raises(UsageError, match="kv is a number"):
+        with pytest.raises(UsageError, match="kv must be a number"):
             playground._call("scale-out", kv="x")
         with pytest.raises(UsageError, match="the number of stores to add must be at least 1, not 0"):
             playground.scale_out(0)
@@ -550,5 +550,5 @@ def test_invalid_calls(state: Path) -> None:
         targets = json.loads((home.path / "prometheus" / "targets.json").read_text())
         assert [one["labels"]["job"] for one in targets] == ["pd", "tikv"]
         assert targets[0]["targets"] == list(playground.endpoints)
-    with pytest.raises(ClusterError, match="does not run"):
+    with pytest.raises(ClusterError, match="is not running"):
         playground.scale_out(1)

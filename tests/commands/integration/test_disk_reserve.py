@@ -43,7 +43,7 @@ def test_what_is_possible_on_a_disk_that_fills(tikv_clusters):
         restart(cluster, 6)
         for line in ("load", "run"):
             refusal = command(f"{line} -P workloada -p tikv.type=txn -p recordcount=10", 2)
-            assert "TiKV refuses transactions below its reserve of 5.0 GiB (storage.reserve-space)" in refusal
+            assert "TiKV rejects transactions below its reserve of 5.0 GiB (storage.reserve-space)" in refusal
         command("run -P workloadc -p tikv.type=txn -p operationcount=10")
         assert "disk_full" in command(f"{FORCED} -p tikv.type=txn", 1)
         assert "the old versions of 10 keys stay" in command("drop --yes -p tikv.type=txn")
@@ -51,7 +51,7 @@ def test_what_is_possible_on_a_disk_that_fills(tikv_clusters):
         command("load -p recordcount=10")
 
         restart(cluster, 3)
-        assert "refuses all writes below half of its reserve" in command("drop --yes", 2)
+        assert "rejects all writes below half of its reserve" in command("drop --yes", 2)
         assert "disk_full" in command(FORCED, 1)
-        with pytest.raises(UsageError, match="refuses all writes below half of its reserve"):
+        with pytest.raises(UsageError, match="rejects all writes below half of its reserve"):
             ycsbpy.load(properties={"tikv.pd": cluster.pd_address}, recordcount=10)

@@ -148,7 +148,7 @@ def test_it_asks_on_a_terminal_and_needs_yes_otherwise(pd, monkeypatch):
     result = CliRunner().invoke(app, drop, input="\n")
     assert result.exit_code == 1
     assert f"Delete the table asked from the cluster at {pd}? [y/N]" in result.stderr
-    assert "dropped the table asked: 30 keys and its description" in CliRunner().invoke(app, drop, input="y\n").stdout
+    assert "dropped the table asked: 30 keys and its manifest" in CliRunner().invoke(app, drop, input="y\n").stdout
     assert CliRunner().invoke(app, [*drop, "--yes"]).stdout == "there is no table asked; nothing was deleted\n"
 
 

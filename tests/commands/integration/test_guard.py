@@ -272,7 +272,7 @@ def test_stores_on_one_disk_fill_it_together(cluster):
     assert not watch.almost_full(own)
     assert watch.almost_full(shared) == (
         "store 0 has 400.0 MiB of 400.0 MiB free, and 20.0 MiB must stay free (5 % of the capacity); "
-        "with its Raft log, the load could write 600.0 MiB there before PD's next figures"
+        "with its Raft log, the load could write 600.0 MiB there before PD's next statistics"
     )
 
 

@@ -55,7 +55,7 @@ def command(cluster, tmp_path, monkeypatch):
 
 def test_resume_asks_for_the_value(command):
     command(f"{UNFINISHED} -p api_token=hunter2", 1)
-    assert "secret value of api_token; repeat it" in command("load --resume", 2)
+    assert "secret value of api_token; pass it again" in command("load --resume", 2)
     assert "another value of api_token" in command("load --resume -p api_token=hunter22", 2)
     command("load --resume -p api_token=hunter2")
     assert "lengths {7}" in command("verify data -p api_token=hunter2")
@@ -67,7 +67,7 @@ def test_resume_asks_for_the_value(command):
 def test_a_default_is_taken_again_unless_it_has_changed(command, tmp_path):
     command(UNFINISHED, 1)
     (tmp_path / "s.py").write_text(SCENARIO.replace("usual", "hunter3"))
-    assert "secret value of api_token; repeat it" in command("load --resume", 2)
+    assert "secret value of api_token; pass it again" in command("load --resume", 2)
     (tmp_path / "s.py").write_text(SCENARIO)
     command("load --resume")
     assert "lengths {5}" in command("verify data")
@@ -92,5 +92,5 @@ def test_a_masked_property_is_not_taken_for_its_value(monkeypatch):
     text = Description.of(loaded, seed=1).text()
     assert "hunter" not in text
     assert completed(loaded, text).text("keyprefix") == "hunter2"
-    with pytest.raises(PropertyError, match="repeat the value"):
+    with pytest.raises(PropertyError, match="pass the value again"):
         completed(load_config(), text)

@@ -92,7 +92,7 @@ def test_a_table_whose_records_were_deleted_is_not_complete(table):
 def test_what_earlier_releases_stored_is_continued(table):
     config = ycsbpy.make_config({**table, **SHAPE})
     ycsbpy.load(properties=table, **SHAPE, insertcount=100, ignoremanifest=True)
-    with pytest.raises(UsageError, match="has records, but no description"):
+    with pytest.raises(UsageError, match="has records, but no manifest"):
         resume(table)
     store(table, "", {**description_of(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
     store(table, Part.of(config).name(config), [0, 100])

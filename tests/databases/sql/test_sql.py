@@ -37,11 +37,11 @@ def dialect(name, **properties):
         ("mysql -p mysql.host=/no/mysql.sock", "set mysql.socket"),
         ("mysql -p mysql.socket=/no/mysql.sock -p mysql.sslmode=require", "a Unix socket has no TLS"),
         ("pg -p pg.host=postgres://me:secret@127.0.0.1/db", "write a URL in place of the database's name"),
-        ("pg --table other.ycsbpy_notes", "has the descriptions of all tables"),
+        ("pg --table other.ycsbpy_notes", "is reserved for ycsbpy's metadata"),
         ("mariadb -p mysql.sslrootcert=ca.pem", "needs TLS; add -p mysql.sslmode=verify-full"),
         ("pg -p pg.sslmode=require -p pg.sslrootcert=/no/ca.pem", "pg.sslrootcert: /no/ca.pem: No such file"),
         (f"cdb --table {'t' * 64}", "at most 63 bytes"),
-        ("cockroach --table YCSBPY_notes", "has the descriptions of all tables"),
+        ("cockroach --table YCSBPY_notes", "is reserved for ycsbpy's metadata"),
         ("postgresql -p zeropadding=61", "keys have up to 65 bytes, and postgresql holds 64"),
         ("sqlite", "need a plugin"),
     ],
@@ -175,5 +175,5 @@ def test_the_files_of_tls_are_found_as_by_go_ycsb(certificates, monkeypatch, tmp
 
 def test_the_properties_of_a_driver_are_listed_and_completed():
     assert "pg.sslmode" in CliRunner().invoke(app, "properties cockroach").stdout
-    assert "in turn" in CliRunner().invoke(app, "properties tidb.instances").stdout
+    assert "round-robin" in CliRunner().invoke(app, "properties tidb.instances").stdout
     assert [item.value for item in complete_words.properties(None, None, "mysql.po")] == ["mysql.port="]

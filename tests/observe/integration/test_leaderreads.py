@@ -110,7 +110,7 @@ def test_a_leader_that_refuses() -> None:
             cluster.inject("RawGet", region_error="not_leader", times=99)
             reads = await read(cluster, retry_s=0)
             (finding,) = with_reads(Verdict(()), reads, picture_of(cluster)).findings
-            assert finding.text == "2 Regions (100, 101): the leader refuses reads (not leader)"
+            assert finding.text == "2 Regions (100, 101): the leader rejects reads (not leader)"
 
     run(test())
 

@@ -92,9 +92,9 @@ def test_the_data_of_the_third_release(tmp_path):
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table in ("plain", "half"):
             assert "20 records" in command(playground, table, "verify", "data")
-            assert "20 keys and its description" in command(playground, table, "drop", "--yes")
+            assert "20 keys and its manifest" in command(playground, table, "drop", "--yes")
         assert "1,400" in command(playground, "economy", "verify", "data", "economy")
-        assert "20 keys and its description" in command(playground, "economy", "drop", "economy", "--yes")
+        assert "20 keys and its manifest" in command(playground, "economy", "drop", "economy", "--yes")
 
 
 @with_rocksdb
@@ -103,7 +103,7 @@ def test_the_data_of_the_fourth_release(tmp_path):
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table, records in (("plain", 20), ("half", 20), ("deletes", 15)):
             assert f"{records} of {records} records" in command(playground, table, "verify", "data")
-            assert f"{records} keys and its description" in command(playground, table, "drop", "--yes")
+            assert f"{records} keys and its manifest" in command(playground, table, "drop", "--yes")
         (tmp_path / "tokens.py").write_text(TOKENS)
         resume = ("load", str(tmp_path / "tokens.py"), "--resume")
         assert "value of api_token" in command(playground, "tokens", *resume, exit_code=2)

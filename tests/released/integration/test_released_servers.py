@@ -68,7 +68,7 @@ def test_a_table_has_its_description_and_records(server, table):
     assert "was loaded with 2" in command(server, table, "run -P workloadc -p fieldcount=3", 2)
     assert "all successful" in command(server, table, "run -P workloada -p operationcount=30")
     assert "20 of 20 records are there" in command(server, table, "verify data")
-    assert "and its description" in command(server, table, "drop --yes")
+    assert "and its manifest" in command(server, table, "drop --yes")
     assert "there is no table" in command(server, table, "drop --yes")
 
 
@@ -85,7 +85,7 @@ def test_the_deletes_of_a_run_are_no_loss(server):
 @pytest.mark.long
 def test_a_killed_drop_is_noticed_and_repeated(server):
     assert "was interrupted" in command(server, "dropping", "run -P workloadc", 1)
-    assert "and its description" in command(server, "dropping", "drop --yes")
+    assert "and its manifest" in command(server, "dropping", "drop --yes")
 
 
 def test_a_report_is_a_baseline(server, files):

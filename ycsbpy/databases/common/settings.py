@@ -28,8 +28,8 @@ def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> 
         f"{prefix}.timeout",
         Kind.DURATION,
         "30",
-        "Time limit of one call in seconds, including the wait for a connection. A write that was sent and exceeds it "
-        "counts as unknown.",
+        "Timeout of one request or statement in seconds, including the wait for a connection. A write that was sent "
+        "and exceeds it counts as unknown.",
         minimum=0.001,
         maximum=3600,
         differs=differs,
@@ -47,11 +47,11 @@ def go_seconds(config: Config, name: str) -> float:
     if text == "0":
         return parse_duration(config.properties[name].default or "0")
     if text.startswith("-"):
-        raise config.error(name, "each call has a time limit; write a long one, such as 10m")
+        raise config.error(name, "the timeout cannot be turned off; write a long one, such as 10m")
     try:
         seconds = float(text) / 1e9 if re.fullmatch("[0-9.]*[0-9]", text) else parse_duration(text)
     except ValueError:
-        raise config.error(name, f'"{printable(text)}" is not a time; write for example 2s') from None
+        raise config.error(name, f'"{printable(text)}" is not a duration; write for example 2s') from None
     if not 0.001 <= seconds <= 3600:
         raise config.error(name, "must be from 1ms to 1h; a number without a unit means nanoseconds, as in go-ycsb")
     return seconds

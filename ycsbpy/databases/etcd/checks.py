@@ -51,7 +51,7 @@ async def check_intent(ask: Ask, intent: Intent) -> None:
     if not config.boolean("ignoremanifest") and await ask_if_allowed(ask, RangeRequest(key=notes)) is None:
         intent.warn(
             f"the user may not read the prefix {printable(notes.decode(errors='replace'))}, so the table has no "
-            "description, and commands do not notice each other"
+            "manifest, and commands do not notice each other"
         )
 
 
@@ -79,5 +79,5 @@ async def check_writable(ask: Ask, table: str, key: bytes) -> None:
 def _missing_right_error(right: str, table: str) -> NotSupportedError:
     prefix = f"{printable(table)}:"
     return NotSupportedError(
-        f"the user of etcd lacks a right on the table: etcdctl role grant-permission ROLE --prefix {right} {prefix}"
+        f"the etcd user lacks a permission on the table: etcdctl role grant-permission ROLE --prefix {right} {prefix}"
     )

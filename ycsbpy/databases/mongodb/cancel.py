@@ -50,7 +50,7 @@ class MongoLeftover(Leftover):
             await self._client.admin.command({"killSessions": [self._session]})
         except OperationFailure as error:
             if error.code not in _PASSING:
-                raise CannotCancelError("it refuses killSessions") from error
+                raise CannotCancelError("it rejects killSessions") from error
             raise
         await asyncio.sleep(_LATE_S)
         return await self._is_gone(self._session)

@@ -161,7 +161,7 @@ class MongoCatalog(Catalog):
         for direction in (1, -1):  # other types than strings are at the ends of the index
             end = await self.ask(partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)]))
             if end is not None and type(end["_id"]) is not str:
-                selection.refuse("it has an _id that is no string")
+                selection.refuse("it has an _id that is not a string")
         async for page in self._pages(table):
             await selection.check_records(page, partial(self._rows, table))
 

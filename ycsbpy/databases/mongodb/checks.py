@@ -88,7 +88,7 @@ def check_room(intent: Intent, layout: Layout) -> None:
     has_too_many = 0 < layout.options.get("max", 0) < records
     has_too_much = is_constant and layout.options.get("size", 0) < records * intent.largest_record
     if intent.loads and intent.largest_record and (has_too_many or has_too_much):
-        raise UsageError(f"{problem}, so it cannot hold {counted(records, 'record')}; take another with --table")
+        raise UsageError(f"{problem}, so it cannot hold {counted(records, 'record')}; choose another with --table")
     if "INSERT" in intent.operations:
         intent.warn(f"{problem}: when it is full, MongoDB deletes the oldest records")
 
@@ -106,7 +106,7 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
         if (kind := collection.get("type", "collection")) != "collection":
             name = printable(collection["name"])
             raise UsageError(
-                f"the table {name} is a {printable(kind)}, not a plain collection; take another with --table"
+                f"the table {name} is a {printable(kind)}, not a plain collection; choose another with --table"
             )
 
 

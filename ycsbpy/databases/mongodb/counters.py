@@ -55,7 +55,7 @@ async def read_mongodb(ask: Ask, address: str, concern: Document, database: str,
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the others appear with the first wait
         counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
-    gap = "the shards' counters and settings (a router does not tell them)" if is_router(hello) else ""
+    gap = "the shards' counters and settings (a router does not report them)" if is_router(hello) else ""
     sample = Sample(counters, str(status.get("host")))
     return Reading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE)
 

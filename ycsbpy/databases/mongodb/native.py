@@ -80,9 +80,9 @@ class MongoPath(ServerPath):
             name, _, value = option.partition("=")
             if name.lower() in _VALUES:
                 if value not in _VALUES[name.lower()]:
-                    return f"the engine does not have {printable(option)} of mongodb.url"
+                    return f"the engine does not support {printable(option)} of mongodb.url"
             elif not _ANY_VALUE.fullmatch(name):
-                return f"the engine does not have the option {printable(name)} of mongodb.url"
+                return f"the engine does not support the option {printable(name)} of mongodb.url"
         return super().obstacle(work)
 
     def record_form(self) -> RecordForm:

@@ -37,7 +37,10 @@ _WRITING = (
 )
 _EFFECTS = dict.fromkeys(_READING, Effect.READS) | dict.fromkeys(_WRITING, Effect.WRITES)
 
-_OWN_CURSORS, _OWN_TRANSACTIONS = "each answer has all documents of its cursor", "write transaction=True instead"
+_OWN_CURSORS, _OWN_TRANSACTIONS = (
+    "each response already contains all documents of its cursor",
+    "write transaction=True instead",
+)
 _REFUSED_COMMANDS = {
     **dict.fromkeys(("getMore", "killCursors"), _OWN_CURSORS),
     **dict.fromkeys(("commitTransaction", "abortTransaction"), _OWN_TRANSACTIONS),
@@ -138,7 +141,7 @@ def command_of(words: Sequence[object]) -> Command:
     for field in document.keys() & _REFUSED_FIELDS.keys():
         raise UsageError(f"db.command cannot send {printable(field)}: {_REFUSED_FIELDS[field]}")
     if isinstance(concern := document.get("writeConcern"), Mapping) and concern.get("w") == 0:
-        raise UsageError("db.command: with w=0, nobody knows whether a write was done; use w=1")
+        raise UsageError("db.command: with w=0, writes are not acknowledged; use w=1")
     effect = _EFFECTS.get(name, Effect.UNKNOWN)
     if name == "aggregate":
         if not document.get("explain"):

@@ -245,7 +245,7 @@ class _MongoSession(Session):
         return cast("Transaction", transaction)
 
     def _refuse_keys(self) -> NotSupportedError:
-        return NotSupportedError("MongoDB has no calls on keys and values; write db.command({…})")
+        return NotSupportedError("MongoDB has no key-value API; write db.command({…})")
 
     @property
     def has_committed(self) -> bool:
@@ -320,7 +320,7 @@ class _MongoTransaction(_MongoSession):
         self._kept.close()
 
     def begin(self, **_: Any) -> Transaction:
-        raise UsageError("this is a transaction already")
+        raise UsageError("transactions cannot be nested")
 
 
 class _KeptSession(Connections[AsyncClientSession]):

@@ -62,14 +62,14 @@ _OF_GO_YCSB = of_go_ycsb(
         _URL,
         Kind.TEXT,
         "mongodb://127.0.0.1:27017/ycsb?w=1",
-        "The connection string, with write concern, read preference and TLS. As in go-ycsb, its database only serves "
-        "the login.",
+        "The connection string, with write concern, read preference and TLS. As in go-ycsb, its database is used only "
+        "for authentication.",
         minimum=1,
     ),
     Property(_USER, Kind.TEXT, "", "The user. It replaces that of the connection string."),
     Property(_PASSWORD, Kind.TEXT, "", "The password."),
     Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
-    Property(_CA, Kind.PATH, "", "The file of the CA's certificate. It turns on TLS."),
+    Property(_CA, Kind.PATH, "", "The CA certificate file. Setting it turns on TLS."),
     Property(_SKIP_VERIFY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
     Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL}"),
     Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
@@ -165,7 +165,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         except (PyMongoError, ValueError, TypeError, OSError) as error:
             raise config.error(_URL, one_line(error)) from None
         if not self.client.write_concern.acknowledged:
-            raise config.error(_URL, "with w=0, nobody knows whether a write was done; use w=1")
+            raise config.error(_URL, "with w=0, writes are not acknowledged; use w=1")
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.place = f"mongodb at {self.address}"
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_ONCE, _OWN_CONNECTION = "nothing is sent twice", "each client keeps a connection of its own"
+_ONCE, _OWN_CONNECTION = "requests are never retried", "each client keeps a connection of its own"
 _NEVER_USED = {
     "retrywrites=true": _ONCE,
     "retryreads=true": _ONCE,

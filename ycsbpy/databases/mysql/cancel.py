@@ -78,7 +78,7 @@ class MysqlLeftover(Leftover):
                 await connection.leave()
         except MySQLError as error:
             if _is_refusal(error.args[0]):
-                raise CannotCancelError(f"it refuses KILL: {error.args[-1]}") from error
+                raise CannotCancelError(f"it rejects KILL: {error.args[-1]}") from error
             raise
         finally:
             connection.abort()

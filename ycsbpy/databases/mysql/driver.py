@@ -347,7 +347,7 @@ class _Mysql(Dialect):
         if 0 < self._tidb_row_bytes < size:
             return f"a row in TiDB has at most {self._tidb_row_bytes:,}; raise tidb_txn_entry_size_limit"
         if size > self.statement_bytes:
-            return f"the server takes {self.statement_bytes:,} at once; raise its max_allowed_packet"
+            return f"the server accepts at most {self.statement_bytes:,} per statement; raise its max_allowed_packet"
         return ""
 
     def cost_of_width(self, count: int, length: int) -> str:
@@ -492,7 +492,7 @@ class MysqlDriver(SqlDriver):
             "tidb.instances",
             Kind.LIST,
             None,
-            "Addresses of several servers, which get connections in turn. They replace mysql.host and mysql.port.",
+            "Addresses of several servers, which get connections round-robin. They replace mysql.host and mysql.port.",
             tools=(Tool.GO,),
             example="10.0.0.1:4000,10.0.0.2:4000",
         ),

@@ -98,7 +98,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
         plugin, _, salt = reply[1:].partition(b"\0")
         if plugin not in _SCRAMBLES:
             raise NeedsPythonError(
-                f"the engine does not know the login {plugin[:64].decode(errors='replace')!r}",
+                f"the engine does not support the authentication plugin {plugin[:64].decode(errors='replace')!r}",
                 "use a user with caching_sha2_password or mysql_native_password",
             )
         reply = await packets.ask(_SCRAMBLES[plugin](password, salt))
@@ -156,5 +156,5 @@ def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
 def _status(packet: bytes) -> int:
     """The flags of an OK packet that counts no rows."""
     if not packet.startswith(_OK) or len(packet) < 5:
-        raise ConnectionError("its answer to the login is not understood")
+        raise ConnectionError("its response to the login is not understood")
     return int.from_bytes(packet[3:5], "little")

@@ -104,7 +104,7 @@ async def try_variable(connection: SqlConnection, variable: Variable, *, is_tidb
     except MySQLError as error:
         if not getattr(error, "sqlstate", None):  # the connection has failed
             raise
-        raise variable.error(f"the server refuses it: {printable(str(error.args[-1]), 200)}") from error
+        raise variable.error(f"the server rejects it: {printable(str(error.args[-1]), 200)}") from error
     if variable.name == "optimizer_switch":  # the server lists dozens of switches that the user has not set
         value = variable.literal
     shown = printable(masked(variable.name, str(value)), 200).replace(",", ", ")  # so that lines can wrap

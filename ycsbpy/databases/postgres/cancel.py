@@ -48,7 +48,7 @@ class PostgresLeftover(Leftover):
         if self._key is None:
             raise CannotCancelError("this version of asyncpg does not reveal the key for cancelling")
         if not self._key:
-            raise CannotCancelError("it has sent no key for that")
+            raise CannotCancelError("it has sent no cancellation key")
         stream = Stream()
         try:
             await Handshake(stream, self._settings, self._attempt).connect()

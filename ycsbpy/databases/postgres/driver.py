@@ -285,7 +285,7 @@ class Postgres(Dialect):
     def too_large(self, size: int) -> str:
         if self._is_cockroach or size <= self.statement_bytes:  # CockroachDB's limit can be raised
             return ""
-        return f"the server takes {self.statement_bytes:,} at once; lower fieldcount or fieldlength"
+        return f"the server accepts at most {self.statement_bytes:,} per statement; lower fieldcount or fieldlength"
 
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
         ((answer,),) = await connection.rows(_MAY_CREATE, [self.folded(table.schema)])

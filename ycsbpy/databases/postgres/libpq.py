@@ -88,7 +88,7 @@ def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
         if not (condition := _unmet_condition(variable, is_url=is_url, has_host=has_host)):
             values[option] = _Value(text, variable)
         elif text != shown(config.value(f"pg.{option}") or ""):
-            config = config.with_warning(f"{variable}: has no effect: it counts only for {condition}; set pg.{option}")
+            config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
     if config.value("pg.service"):
         values |= _service(config, _Value(config.text("pg.service"), config.origin("pg.service")))
     elif "service" in values:

@@ -95,7 +95,9 @@ class Handshake:
             try:
                 await self._channel.start_tls(tls, server.host)
             except ConnectionResetError:
-                raise ConnectionError("it has hung up; pg.sslnegotiation=direct needs PostgreSQL 17") from None
+                raise ConnectionError(
+                    "it has closed the connection; pg.sslnegotiation=direct needs PostgreSQL 17"
+                ) from None
         elif tls is not None:
             await self._ask_for_tls()
             await self._channel.start_tls(tls, server.host)
@@ -121,9 +123,11 @@ class Handshake:
     def _check(self, request: Request) -> None:
         name, allowed = _LOGIN_NAMES.get(request.method, "unknown"), self._settings.allowed_logins
         if request.method == _SASL and _SCRAM.encode() not in request.data:
-            raise ConnectionError("it asks for a login that ycsbpy does not have, such as OAuth")
+            raise ConnectionError("it asks for an authentication method that ycsbpy does not support, such as OAuth")
         if allowed is not None and name not in allowed:
-            raise ConnectionError(f'it asks for the login "{name}", which pg.require_auth does not allow')
+            raise ConnectionError(
+                f'it asks for the authentication method "{name}", which pg.require_auth does not allow'
+            )
         if self._settings.channel_binding == "require" and not self._can_bind(request):
             raise ConnectionError("it offers no SCRAM login over TLS, which pg.channel_binding=require needs")
 
@@ -220,7 +224,7 @@ class Handshake:
             pass
         request = Request(int.from_bytes(message.body[:4], "big"), message.body[4:])
         if message.kind != b"R" or len(message.body) < 4 or expected not in (None, request.method):
-            raise ConnectionError("its answer to the login is not understood; is this the port of PostgreSQL?")
+            raise ConnectionError("its response to the login is not understood; is this the port of PostgreSQL?")
         return request
 
 

@@ -56,30 +56,47 @@ PROPERTIES = (
     *map(_login_property, login_properties("pg", 5432, go_has_tls=True, host=_HOST)),
     _choice(
         "prepare",
-        "Whether a connection prepares each statement once. Otherwise, the text is sent with each call, which any "
-        "pooler can pass on. auto prepares unless there is a pooler.",
+        "Whether to use prepared statements, which each connection prepares once. Otherwise, the SQL is sent with "
+        "each execution, which works with any connection pooler. auto prepares unless there is a pooler.",
         *("auto", "always", "never"),
     ),
     # -- the session
     Property("pg.options", Kind.TEXT, None, "Settings of each session, such as -c synchronous_commit=off."),
     Property("pg.application_name", Kind.TEXT, None, "The connections' name in the server; by default, ycsbpy TABLE."),
-    Property("pg.fallback_application_name", Kind.TEXT, None, "The same, unless pg.application_name is set."),
+    Property(
+        "pg.fallback_application_name",
+        Kind.TEXT,
+        None,
+        "The connections' name in the server, unless pg.application_name is set.",
+    ),
     # -- the choice of a server
     Property("pg.service", Kind.TEXT, None, "A section of ~/.pg_service.conf or PGSERVICEFILE, with further options."),
-    Property("pg.hostaddr", Kind.TEXT, None, "The IP address of each host, whose name then serves only the login."),
+    Property(
+        "pg.hostaddr",
+        Kind.TEXT,
+        None,
+        "The IP address of each host. The host name is then used only for authentication.",
+    ),
     _choice(
         "target_session_attrs",
         "Which of the hosts is acceptable.",
         *("any", "read-write", "read-only", "primary", "standby", "prefer-standby"),
     ),
-    _choice("load_balance_hosts", "With random, the acceptable hosts get connections in turn.", "disable", "random"),
-    Property("pg.connect_timeout", Kind.INT, "0", "Time limit in seconds for connecting to one host; 0 means 10."),
+    _choice(
+        "load_balance_hosts", "With random, the acceptable hosts get connections round-robin.", "disable", "random"
+    ),
+    Property("pg.connect_timeout", Kind.INT, "0", "Connection timeout in seconds for each host; 0 means 10."),
     # -- the login
     Property("pg.passfile", Kind.PATH, None, "File with passwords.", unset="PGPASSFILE, or ~/.pgpass"),
-    Property("pg.require_auth", Kind.LIST, None, "The logins that the server may ask for; with !, those it may not."),
+    Property(
+        "pg.require_auth",
+        Kind.LIST,
+        None,
+        "The authentication methods that the server may ask for; with !, those it may not.",
+    ),
     _choice(
         "channel_binding",
-        "Whether a SCRAM login proves that nobody stands between the ends of TLS.",
+        "Whether SCRAM authentication uses TLS channel binding, which protects against a man in the middle.",
         *("disable", "prefer", "require"),
     ),
     Property("pg.krbsrvname", Kind.TEXT, "postgres", "The server's name for Kerberos."),
@@ -95,17 +112,22 @@ PROPERTIES = (
         "ycsbpy cannot tell whether the server has asked for the certificate; write allow",
         "require",
     ),
-    Property("pg.sslcrl", Kind.PATH, None, "File with revoked certificates. It needs the Python path."),
-    Property("pg.sslcrldir", Kind.PATH, None, "Folder with such files."),
-    _choice("sslnegotiation", "direct begins TLS without asking. It needs the Python path.", "postgres", "direct"),
+    Property("pg.sslcrl", Kind.PATH, None, "Certificate revocation list (CRL) file. It needs the Python path."),
+    Property("pg.sslcrldir", Kind.PATH, None, "Folder with certificate revocation lists."),
+    _choice(
+        "sslnegotiation",
+        "direct begins TLS without negotiating it first. It needs the Python path.",
+        "postgres",
+        "direct",
+    ),
     Property(
         "pg.ssl_min_protocol_version",
         Kind.CHOICE,
         "TLSv1.2",
-        "The oldest version of TLS; none before 1.2 is used. TLSv1.3 needs the Python path.",
+        "Minimum TLS version; none before 1.2 is used. TLSv1.3 needs the Python path.",
         choices=_TLS_VERSIONS,
     ),
-    _choice("ssl_max_protocol_version", "The newest version. TLSv1.2 needs the Python path.", "TLSv1.3", "TLSv1.2"),
+    _choice("ssl_max_protocol_version", "Maximum TLS version. TLSv1.2 needs the Python path.", "TLSv1.3", "TLSv1.2"),
     *_without_effect(
         "pg.timeout ends a call on a dead connection",
         *("keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout"),

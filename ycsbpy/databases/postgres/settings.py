@@ -191,7 +191,7 @@ def _allowed_logins(config: Config) -> frozenset[str] | None:
     if unknown := sorted(names - _LOGINS):
         raise config.error("pg.require_auth", f'"{printable(unknown[0], 40)}" is none of {", ".join(sorted(_LOGINS))}')
     if len({name.startswith("!") for name in written}) > 1:
-        raise config.error("pg.require_auth", "write ! before all logins, or before none")
+        raise config.error("pg.require_auth", "write ! before all authentication methods, or before none")
     return _LOGINS - names if written[0].startswith("!") else names
 
 

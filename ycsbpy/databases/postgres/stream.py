@@ -88,7 +88,7 @@ class Stream(asyncio.Protocol):
             raise ConnectionError("it has sent plain text where TLS should begin")
         secured = await self._loop.start_tls(self._transport, self, context, server_hostname=host)
         if secured is None:
-            raise ConnectionError("it has closed the connection during the handshake of TLS")
+            raise ConnectionError("it has closed the connection during the TLS handshake")
         self._transport = secured
 
     def peer_certificate(self) -> bytes:

@@ -54,7 +54,7 @@ async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) 
         reply = await router.send(READS, key, packed(("HGETALL", key)))
         if isinstance(reply, Result) and reply.error == "noperm":
             intent.warn(
-                "the user may not read the keys ycsbpy.tables/*, so the table has no description, and commands do not "
+                "the user may not read the keys ycsbpy.tables/*, so the table has no manifest, and commands do not "
                 "notice each other"
             )
 
@@ -127,7 +127,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
     if reply.error == "readonly":
         master = master_of(await info_of(router, server))
         advice = f"set redis.addr to its master, {master}" if master else "set redis.addr to its master"
-        raise NotSupportedError(f"{place} is a replica, and takes no writes; {advice}")
+        raise NotSupportedError(f"{place} is a replica, and accepts no writes; {advice}")
 
 
 async def _check_size(router: Router, intent: Intent) -> None:

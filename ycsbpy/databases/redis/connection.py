@@ -85,7 +85,7 @@ class Connection(asyncio.Protocol):
         try:
             while (reply := next_reply()) is not False:
                 if not waiting:  # for example, it has too many clients
-                    self.abort(f"the server said without being asked: {reply}")
+                    self.abort(f"the server sent an unsolicited response: {reply}")
                     return
                 if not (future := waiting.popleft()).done():
                     future.set_result(reply)

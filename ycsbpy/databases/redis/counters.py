@@ -59,7 +59,7 @@ async def info_of(router: Router, server: Server, *sections: str) -> dict[str, s
 
 async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False) -> Reading:
     if not has_info:  # twemproxy would close the connection, which the notes need
-        return Reading(gap=f"{EVERYTHING} (a proxy or an ACL refuses INFO)")
+        return Reading(gap=f"{EVERYTHING} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
     answers = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
     samples, silent = {}, ""
@@ -71,7 +71,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
             silent = address
     requests = {"UPDATE": 1 if has_hashes else 2}
     if silent:  # the settings of the other masters say nothing about this one
-        gap = f"the counters of {silent} (no answer to INFO)"
+        gap = f"the counters of {silent} (no response to INFO)"
         return Reading(samples, gap=gap, requests_per_record=requests, silent=silent)
     syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
     setup = Setup(
@@ -130,7 +130,7 @@ def _syncs(info: Mapping[str, str], settings: Mapping[str, str]) -> _Syncs:
     if info.get("aof_enabled") == "0":
         return _Syncs(waits=False, settings={"appendonly": "no"})
     if "aof_enabled" not in info or "appendfsync" not in settings:
-        return _Syncs(waits=None, settings={}, gap="whether Redis syncs its writes (it refuses CONFIG GET)")
+        return _Syncs(waits=None, settings={}, gap="whether Redis syncs its writes (it rejects CONFIG GET)")
     if settings["appendfsync"] == "always" and settings.get(_PAUSES_SYNCS) == "yes":
         gap = "which writes Redis syncs (none while it saves, or rewrites its log)"
         return _Syncs(waits=None, settings=chosen(["appendfsync", _PAUSES_SYNCS], settings), gap=gap)

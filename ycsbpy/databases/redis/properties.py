@@ -28,7 +28,7 @@ _TLS_FILES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_
 _SKIP_VERIFY = "redis.tls_insecure_skip_verify"
 _LIMITS = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
 _SPARE_CONNECTIONS = 8
-_ONCE = "no command is sent twice, because a retry would hide a lost answer"
+_ONCE = "no command is sent twice, because a retry would hide a lost response"
 _MASTERS = "all commands go to the masters"
 _STAY_OPEN = "connections stay open until the end"
 
@@ -62,7 +62,8 @@ _OF_GO_YCSB = of_go_ycsb(
         "redis.pool_size",
         Kind.INT,
         None,
-        "Connections to each server, with one call at a time on each. With 0, all clients share one pipeline.",
+        "Size of the connection pool for each server; a connection has one request in flight. With 0, all clients "
+        "share one pipeline.",
         minimum=0,
         maximum=100_000,
         unset="one for each client",
@@ -71,22 +72,22 @@ _OF_GO_YCSB = of_go_ycsb(
         "redis.max_redirects",
         Kind.INT,
         "0",
-        "How often a cluster may send a command on to another node; 0 means 3, and -1 never.",
+        "Maximum number of cluster redirects (MOVED or ASK) of a command; 0 means 3, and -1 none.",
         minimum=-1,
         maximum=100,
     ),
-    go_time_property("redis.dial_timeout", "5s", "Time limit for making a connection."),
+    go_time_property("redis.dial_timeout", "5s", "Connection timeout."),
     go_time_property(
         "redis.read_timeout",
         "3s",
-        "Time limit of one call, including the wait for a connection. A write that was sent and exceeds it counts as "
+        "Timeout of one request, including the wait for a connection. A write that was sent and exceeds it counts as "
         "unknown.",
     ),
     go_time_property("redis.write_timeout", None, "Replaces redis.read_timeout if it is longer."),
     go_time_property("redis.pool_timeout", None, "Replaces redis.read_timeout if it is longer."),
-    Property("redis.tls_ca", Kind.PATH, "", "The file of the CA's certificate. Any redis.tls_ property turns on TLS."),
-    Property("redis.tls_cert", Kind.PATH, "", "The file of the client's certificate."),
-    Property("redis.tls_key", Kind.PATH, "", "The file of its key."),
+    Property("redis.tls_ca", Kind.PATH, "", "The CA certificate file. Any redis.tls_ property turns on TLS."),
+    Property("redis.tls_cert", Kind.PATH, "", "The client certificate file."),
+    Property("redis.tls_key", Kind.PATH, "", "The private key file of the client certificate."),
     Property(_SKIP_VERIFY, Kind.BOOL, "false", "Accept any certificate of the server."),
     Property(
         "redis.max_retries",
@@ -106,7 +107,7 @@ _OF_GO_YCSB = of_go_ycsb(
 )
 PROPERTIES = (
     *_OF_GO_YCSB,
-    Property("redis.tls", Kind.BOOL, "false", "Use TLS. Without redis.tls_ca, the system's authorities are trusted."),
+    Property("redis.tls", Kind.BOOL, "false", "Use TLS. Without redis.tls_ca, the system's CAs are trusted."),
 )
 
 
@@ -169,7 +170,7 @@ def settings_without_effect(config: Config) -> Iterator[str]:
     limit_s = go_seconds(config, longest)
     for name in _LIMITS:
         if config.was_set(name) and 0 < go_seconds(config, name) < limit_s:
-            reason = f"a call has one time limit, which is the {limit_s:g} s of {longest}"
+            reason = f"a request has a single timeout, which is the {limit_s:g} s of {longest}"
             yield no_effect(name, reason, f"{name} has no effect: {reason}")
     if config.integer("redis.max_redirects") > 0 and config.text("redis.mode") != "cluster":
         yield no_effect(

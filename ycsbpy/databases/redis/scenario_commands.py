@@ -201,14 +201,14 @@ def _check_harmless(info: CommandInfo, words: Words) -> None:
         advice = _CHANGE_THE_CONNECTION[name]
         raise NotSupportedError(f"{name} would change a connection that clients share; {advice}")
     if name in ("MULTI", "EXEC") and len(words) > 1:  # the server would refuse it, and go on without a transaction
-        raise UsageError(f"{name} has no further words; {ATOMIC_ADVICE}")
+        raise UsageError(f"{name} takes no arguments; {ATOMIC_ADVICE}")
     if name in _STREAM_READS:
         names = [_name(word) for word in words]
         options = names[4:] if name == "XREADGROUP" and names[1:2] == ["GROUP"] else names
         if "STREAMS" in options and "BLOCK" in options[: options.index("STREAMS")]:
             raise NotSupportedError(f"{name} would block a connection that clients share; leave out BLOCK")
     elif name in _BLOCKING or info.blocks:
-        advice = _BLOCKING.get(name, "write a command that answers at once")
+        advice = _BLOCKING.get(name, "use a non-blocking command")
         raise NotSupportedError(f"{name} would block a connection that clients share; {advice}")
 
 

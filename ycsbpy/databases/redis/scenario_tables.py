@@ -73,7 +73,7 @@ class RedisPrefixes(OwnTables):
         """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""
         prefix = name.encode(errors="surrogateescape")
         if prefix.startswith(_NOTES):
-            raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its notes there")
+            raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its metadata there")
         async with aclosing(self._catalog.pages(prefix)) as pages:
             async for keys in pages:
                 yield [key for key in keys if not key.startswith(_NOTES)]

@@ -139,7 +139,7 @@ class RedisSessions(Sessions):
         """Look up a command that is not among the ``known`` ones. Raises ``UsageError`` if it is not allowed."""
         info = self.table.find(words)
         if self.only_reads and not info.only_reads:
-            advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to only read"
+            advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{CANNOT_WRITE}; {advice}")
         reads_key = info.only_reads and info.key_place > 0 and not info.is_script
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
@@ -217,7 +217,7 @@ class RedisSession(Session):
             self._sessions.free_lanes.append(self._lane)
 
     def _refuse_keys(self) -> NotSupportedError:
-        return NotSupportedError('Redis has no calls on keys and values; write db.command("GET", key) and the like')
+        return NotSupportedError('Redis has no key-value API; write db.command("GET", key) and the like')
 
     # -- where commands go
 
@@ -258,7 +258,7 @@ class RedisSession(Session):
         """Let ``SCAN`` visit all masters of a cluster in turn. The user's cursor holds the number of a master, and that
         master's own cursor."""
         if len(words) < 2 or not command_word(words[1]).isdigit():
-            raise UsageError("SCAN needs a cursor: 0, or the one of its last answer")
+            raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(command_word(words[1])), len(masters))
         data = packed_command([words[0], cursor, *words[2:]])
         [(next_cursor, keys)] = await self._perform([_Part(masters[number], [command], data)])

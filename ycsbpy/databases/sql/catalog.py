@@ -187,9 +187,9 @@ class SqlCatalog(Catalog):
         """Raise ``UsageError`` if the table, as it was last seen, cannot hold the records."""
         layout = self._statements.layout(table)
         if problem := self._misfit(layout, writes=writes):
-            advice = "take another with --table"
+            advice = "choose another with --table"
             if KEY.lower() in layout.columns:
-                advice += ", or load it anew with -p dropdata=true"
+                advice += ", or load it again with -p dropdata=true"
             raise UsageError(f"the table {printable(table)} {problem}; {advice}")
 
     def misfit_for_inserts(self, layout: Layout, longest_key: int) -> str:
@@ -215,18 +215,18 @@ class SqlCatalog(Catalog):
         width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length)
         await self.optional.ask("the width of a row", width)
         asking = partial(self._dialect.may_create, table=await self._name(table))
-        return await self.optional.ask("the right to create a table", asking) is not False
+        return await self.optional.ask("the privilege to create a table", asking) is not False
 
     async def refusal_of(self, sql: str, parameters: int) -> Result | None:
         """What the server has against a statement with that many parameters, which is not run."""
         explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
-        return await self.optional.ask("the user's rights", explain)
+        return await self.optional.ask("the user's privileges", explain)
 
     def _misfit(self, layout: Layout, *, writes: bool) -> str:
         if not layout.columns:
             return ""
         if KEY.lower() not in layout.columns:
-            return f"has no column {KEY}, so it is not one of a benchmark"
+            return f"has no column {KEY}, so it is not a benchmark table"
         if writes and layout.design.engine == "BLACKHOLE":
             return "has the engine BLACKHOLE, which stores nothing"
         return self._misfit_of_columns(layout, writes=writes)

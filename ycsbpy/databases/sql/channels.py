@@ -44,7 +44,7 @@ _WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
 """The same among MySQL's errors with the general SQLSTATE."""
 _WRONG_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _WRONG_INFERENCES = ("invalid input syntax for type interval", "could not determine data type of parameter")
-_ADVICE_TO_CAST = "; write the value's type after its first mark, as in $1::timestamp"
+_ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $1::timestamp"
 
 
 class Channels(Connector[SqlChannel]):
@@ -131,7 +131,7 @@ class Channels(Connector[SqlChannel]):
 
     def displaced(self, server: str, count: int, /) -> None:
         """That many prepared statements had to make room for others."""
-        advice = "use fewer different texts: fewer tables, and $1 and $2 in place of any values"
+        advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.prepared_limit is not None:
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
         connection_log().displaced(server, count, advice)

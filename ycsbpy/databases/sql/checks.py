@@ -68,7 +68,7 @@ class Checks:
     async def _check(self) -> None:
         operations = self._operations()
         if self.dialect.only_reads and operations - {"READ", "SCAN"}:
-            raise UsageError(f"{self.dialect.place} only reads, and this workload writes; connect to the primary")
+            raise UsageError(f"{self.dialect.place} is read-only, and this workload writes; connect to the primary")
         layout = await self.catalog.look_at(self.intent.table)
         is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.longest_key)
         is_new = is_replaced or not layout.exists
@@ -96,8 +96,8 @@ class Checks:
         count, length = len(self.statements.fields), value_length(self.intent.config)
         if reason := self.dialect.usually_too_wide(count, length):
             self.intent.warn(
-                f"a server with the usual settings refuses {count:,} fields of {length:,} bytes: {reason}; "
-                "lower fieldcount"
+                f"a server with the usual settings rejects {count:,} fields of {length:,} bytes: {reason}; lower "
+                "fieldcount"
             )
 
     async def _check_new_table(self, layout: Layout, operations: set[str]) -> None:
@@ -129,11 +129,11 @@ class Checks:
             if refusal is not None and refusal.error == NOT_ALLOWED:
                 lacking.append(right)
             elif refusal is not None and refusal.error in _ONLY_READS:
-                raise UsageError(f"{self.dialect.place} only reads, and this workload writes: {refusal.detail}")
+                raise UsageError(f"{self.dialect.place} is read-only, and this workload writes: {refusal.detail}")
         if lacking:
             user, rights = printable(self.dialect.login.user), ", ".join(lacking)
             raise UsageError(
-                f"this workload needs rights that the user {user} lacks; grant {rights} on the table {table}"
+                f"this workload needs privileges that the user {user} lacks; grant {rights} on the table {table}"
             )
 
     def _needed_rights(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
@@ -152,7 +152,7 @@ class Checks:
     async def _check_inserts(self, layout: Layout) -> None:
         table, catalog = f"the table {printable(self.intent.table)}", self.catalog
         if misfit := catalog.misfit_for_inserts(layout, self.intent.longest_key):
-            raise UsageError(f"{table} {misfit}; change that column, or take another table with --table")
+            raise UsageError(f"{table} {misfit}; change that column, or choose another table with --table")
         if not layout.key.is_unique:
             problem = f"{table} has no primary key {KEY}, so a record that is inserted again is there twice"
             if (
@@ -161,7 +161,7 @@ class Checks:
                 and not self.intent.config.value("shard")
                 and not await catalog.is_empty(self.intent.table)
             ):
-                raise UsageError(f"{problem}; add the key, or load it anew with -p dropdata=true")
+                raise UsageError(f"{problem}; add the key, or load it again with -p dropdata=true")
             self.intent.warn(problem)
             return
         await catalog.choose_insert(self.intent.table)

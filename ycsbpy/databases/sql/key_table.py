@@ -75,8 +75,8 @@ class KeyTable:
     def _use(self, layout: Layout) -> None:
         if not layout.holds_keys:
             raise UsageError(
-                f"the table {printable(self._name)} is not one of a scenario's keys and values, because it has other "
-                "columns; take another with --table"
+                f"the table {printable(self._name)} is not a scenario's key-value table, because it has other "
+                "columns; choose another with --table"
             )
         self._quoted = self._dialect.qualified(layout.name)
 
@@ -161,7 +161,7 @@ class KeyTable:
 
     async def _insert(self, session: SqlSession, values: Mapping[bytes, bytes | None], on_conflict: str) -> None:
         if (longest := max(map(len, values), default=0)) > _KEY_BYTES:
-            detail = f"a key has {longest:,} bytes, and an SQL server takes {_KEY_BYTES:,}"
+            detail = f"a key has {longest:,} bytes, but the limit on an SQL server is {_KEY_BYTES:,}"
             raise AccessError(Outcome.FAILED, "key_too_large", detail)
         text = f"INSERT INTO {{table}} (k, v, {VERSION}) VALUES {{marks}} {on_conflict}"
         version = _new_version()

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 __all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 
 _MOST_TEXTS = 2000
-_MIXED = "a transaction has either calls on keys or db.sql; write two transactions"
+_MIXED = "a transaction can use either the key-value API or db.sql; write two transactions"
 _SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK = 1196
 """The number of MySQL's warning."""
@@ -209,7 +209,7 @@ class SqlSession(SqlSender, Session):
     def _connect_for(self, request: Request) -> None:
         """Send a statement as soon as there is a connection."""
         if self._is_released:
-            raise UsageError("this db belongs to an operation that has ended; await all of its calls before")
+            raise UsageError("this db belongs to an operation that has ended; await all of its calls before it returns")
         if self._connecting is None:
             self._waiting = []
             self._connecting = asyncio.create_task(self._connect())
@@ -261,7 +261,7 @@ class SqlTransaction(TransactionSender, SqlSession):
                 raise NotSupportedError(_MIXED)
             if self.isolation in ISOLATION_LEVELS:
                 raise NotSupportedError(
-                    f'transaction="{self.isolation}" is for db.sql; with calls on keys, write "optimistic" or '
+                    f'transaction="{self.isolation}" is for db.sql; with the key-value API, write "optimistic" or '
                     '"pessimistic"'
                 )
             self._on_keys = single_calls.begin(pessimistic=self.is_pessimistic)
@@ -274,7 +274,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             raise NotSupportedError(_MIXED)
         if self.isolation not in ISOLATION_LEVELS:
             raise NotSupportedError(
-                f'transaction="{self.isolation}" is for calls on keys; with db.sql, write True or a level such as '
+                f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '
                 '"repeatable read"'
             )
         return self.sessions.dialect.begin_statements(self.isolation.upper())
@@ -320,7 +320,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             self._why_changes_stay = _WITHOUT_TRANSACTIONS
 
     def begin(self, **_: Any) -> Transaction:
-        raise UsageError("this is a transaction already")
+        raise UsageError("transactions cannot be nested")
 
 
 SqlSession._transaction_class = SqlTransaction

@@ -40,7 +40,7 @@ KEY, KEY_LENGTH = "YCSB_KEY", 64
 NAME_BYTES = 63
 """PostgreSQL silently cuts longer names, so two tables could become one."""
 _TLS_FILES = {
-    "sslrootcert": "File with the certificates of the authorities that are trusted.",
+    "sslrootcert": "File with the trusted CA certificates.",
     "sslcert": "File with the client's certificate.",
     "sslkey": "File with the key of the client's certificate.",
 }
@@ -176,7 +176,7 @@ def check_names(config: Config) -> None:
         if len(text.encode()) > NAME_BYTES:
             raise config.error(name, f"a name in SQL has at most {NAME_BYTES} bytes")
     if parts[-1].lower() == NOTES:
-        raise config.error("table", "has the descriptions of all tables; take another name")
+        raise config.error("table", "is reserved for ycsbpy's metadata; choose another name")
 
 
 def value_length(config: Config) -> int:

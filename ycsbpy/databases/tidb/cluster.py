@@ -43,7 +43,7 @@ async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
         async with asyncio.timeout(_ANSWER_S):
             status = await driver.rows_after([], "SHOW STATUS LIKE 'server_id'")
     except TimeoutError:
-        raise ClusterError(f"--pd: TiDB has not told its server_id within {_ANSWER_S:g} s") from None
+        raise ClusterError(f"--pd: TiDB has not reported its server_id within {_ANSWER_S:g} s") from None
     try:
         nodes = await asyncio.to_thread(registered_nodes, PdHttp(tikv.pd, tls=tikv.tls_files))
     except ClusterError as error:

@@ -90,7 +90,7 @@ class TikvDatabase(Database):
             check_pre_split(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _USUAL_ROW_BYTES:
             mib = shown(round(settings.largest_record / 2**20, 1))
-            warn(f"records have up to {mib} MiB; TiKV refuses those above 8 MiB unless raft-entry-max-size is raised")
+            warn(f"records have up to {mib} MiB; TiKV rejects those above 8 MiB unless raft-entry-max-size is raised")
 
     @property
     def is_named(self) -> bool:

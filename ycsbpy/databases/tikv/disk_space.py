@@ -78,7 +78,9 @@ class DiskWatch(Silent):
             if disk.available - ahead <= self.floor(disk):
                 line = f"{_free(disk)}, and {self.must_stay_free(disk)}"
                 if disk.available > self.floor(disk):
-                    line += f"; with its Raft log, the load could write {_size(ahead)} there before PD's next figures"
+                    line += (
+                        f"; with its Raft log, the load could write {_size(ahead)} there before PD's next statistics"
+                    )
                 return line
         return ""
 
@@ -159,7 +161,7 @@ def _refusing(disks: Sequence[Disk], reserves: Mapping[int, Reserve], tikv: Tikv
         if reserve.size and disk.available <= reserve.limit(is_txn=is_txn):
             refused = "transactions below its" if is_txn else "all writes below half of its"
             lines.append(
-                f"{_free(disk)}, and TiKV refuses {refused} reserve of {_size(reserve.size)} ({reserve.origin})"
+                f"{_free(disk)}, and TiKV rejects {refused} reserve of {_size(reserve.size)} ({reserve.origin})"
             )
     return lines
 

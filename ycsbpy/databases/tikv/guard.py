@@ -67,7 +67,7 @@ class Guard:
         worker takes those for parts of transactions, and panics."""
         tikv = self.cluster.tikv
         if (name := table.partition(":")[0]) in TABLES_OF_TIDB:
-            self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "take another table")
+            self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table")
         if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
             self.refuse(danger, "write tikv.cf=default")

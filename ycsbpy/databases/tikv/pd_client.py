@@ -177,7 +177,7 @@ class PdClient:
                 problems.append(f"{endpoint}: {self._text(error)}")
                 continue
             if self.cluster_id and answer.header.cluster_id != self.cluster_id:
-                raise ClusterError(f"PD at {endpoint} is of another cluster ({answer.header.cluster_id})")
+                raise ClusterError(f"PD at {endpoint} belongs to another cluster ({answer.header.cluster_id})")
             if not answer.leader.client_urls:
                 problems.append(f"{endpoint}: it knows no leader")
                 continue
@@ -209,7 +209,7 @@ class PdClient:
         try:
             parsed: Any = answer_class.FromString(data)
         except DecodeError as error:
-            raise ClusterError(f"PD at {address} sent an invalid answer to {path}") from error
+            raise ClusterError(f"PD at {address} sent an invalid response to {path}") from error
         answer: Answer = parsed
         return answer
 

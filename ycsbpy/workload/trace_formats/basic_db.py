@@ -74,7 +74,7 @@ class BasicDb(LineFormat):
 
     def warnings(self) -> list[str]:
         tables = f"operations on {listed(sorted(self._tables))} go to the table {printable(self._table)} (--table)"
-        skipped = f"lines that are no operations are skipped: {self._skipped:,}, from line {self._first_skipped}"
+        skipped = f"lines that are not operations are skipped: {self._skipped:,}, from line {self._first_skipped}"
         return [tables] * (self._tables != {self._table}) + [skipped] * bool(self._skipped)
 
 

@@ -100,7 +100,7 @@ class CacheCsv(LineFormat):
                 raise ValueError(f"expected {len(self._columns)} columns, not {len(self._columns) + extra}: {expected}")
             raise _unexpected(self._columns[self._op], cells[self._op], f"one of {', '.join(_KINDS)}")
         if not (text := cells[self._key].strip()):
-            raise _unexpected(self._columns[self._key], cells[self._key], "a text")
+            raise _unexpected(self._columns[self._key], cells[self._key], "a string")
         cells.append("")  # the cell of each column that this trace does not have
         time, size, key_size, ttl, count = self._time, self._size, self._key_size, self._ttl, self._count
         key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.place]], _PADDING)

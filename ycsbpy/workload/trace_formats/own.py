@@ -39,7 +39,7 @@ _WRITES = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_W
 _MEMBERS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
 _KNOWN = frozenset((*_MEMBERS, "number", _FORMAT.key))
 _DECODER = json.JSONDecoder()
-_VALUES = 'an object with texts, such as {"field0": "x"}'
+_VALUES = 'an object with strings, such as {"field0": "x"}'
 
 
 def line_of(operation: Operation, due_ns: int | None) -> str:
@@ -87,7 +87,7 @@ class OwnFormat(LineFormat):
             version = _FORMAT.version_of(members, f"{self._file}:{number}")
         as_bytes = version == 1 and "number" in members and line.isascii()
         kind = word(members, "kind", _KINDS)
-        key = checked_key(_encoded(member(members, "key", (str,), "a text"), as_bytes))
+        key = checked_key(_encoded(member(members, "key", (str,), "a string"), as_bytes))
         size = _whole(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _whole(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _fields(members) if "fields" in members else None

@@ -80,7 +80,7 @@ def test_a_scenario_with_only_sql_gets_no_table_and_leaves_one_of_its_name_alone
 @on_sql
 def test_calls_on_keys_neither_use_nor_drop_a_table_with_other_columns(server, table):
     server.sql(f"CREATE TABLE {table} (k int, v int); INSERT INTO {table} VALUES (1, 2)")
-    assert "it has other columns; take another" in said(server, "load -P economy", 2, table=table, dropdata=True)
+    assert "it has other columns; choose another" in said(server, "load -P economy", 2, table=table, dropdata=True)
     summary, _ = perform(server, lambda db: db.put(b"1", b"3"), table=table)
     assert "it has other columns" in str(summary.errors)
     assert "no data of its own" in said(server, "drop --yes --all-keys -P economy", table=table)
@@ -110,17 +110,17 @@ def test_what_calls_on_keys_cannot_be_combined_with_is_refused(server, table, sc
         await db.put(b"key", b"value")
 
     for function, transaction, text in (
-        (keys_then_sql, True, "either calls on keys or db.sql"),
-        (sql_then_keys, True, "either calls on keys or db.sql"),
-        (keys_then_sql, "serializable", "is for db.sql; with calls on keys"),
+        (keys_then_sql, True, "either the key-value API or db.sql"),
+        (sql_then_keys, True, "either the key-value API or db.sql"),
+        (keys_then_sql, "serializable", "is for db.sql; with the key-value API"),
     ):
         summary, _ = perform(server, function, transaction=transaction, table=table)
         assert summary.accounting.failed == 1
         assert text in str(summary.errors)
     with_tables = ONLY_SQL.replace("recordcount=3", f"tables=['{table}_own']").replace('sql("SELECT 1")', 'get(b"")')
-    assert "with tables= has no calls on keys" in said(server, f"load {script(with_tables)}", 2, table=table)
+    assert "with tables= cannot use the key-value API" in said(server, f"load {script(with_tables)}", 2, table=table)
     run = f"run {script(with_tables)} --ignore-manifest"
-    assert "with tables= has no calls on keys" in said(server, run, 1, table=table)
+    assert "with tables= cannot use the key-value API" in said(server, run, 1, table=table)
     assert "no time to live; leave out ttl" in said(server, "load -P sessions", 2, table=table)
     assert not exists(server, table)
 

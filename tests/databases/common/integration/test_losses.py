@@ -130,7 +130,8 @@ async def lose_the_last_writes(table):
 
 @on_all
 @pytest.mark.parametrize(
-    ("loss", "exit_code", "why"), [(lose_everything, 1, "its notes are gone"), (lose_the_last_writes, 0, "Writes lost")]
+    ("loss", "exit_code", "why"),
+    [(lose_everything, 1, "its metadata is gone"), (lose_the_last_writes, 0, "Writes lost")],
 )
 @pytest.mark.each_value_once
 def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_code, why, monkeypatch):

@@ -55,7 +55,7 @@ WITHOUT_SERVER = [
     (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "presplit: needs TiKV or TiDB"),
     (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "splits no table of a scenario"),
     ({"tikv", *MYSQL}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
-    ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no calls on keys and values"),
+    ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no key-value API"),
     (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "draws no batches"),
     (ALL, f"{LOAD} -p dataintegrity=strict -p core_workload_insertion_retry_limit=1", "retries of inserts"),
     (OTHERS, f"{LOAD} --shard 0/2 --seed 1", "would drop the other parts"),
@@ -207,8 +207,8 @@ def test_a_run_without_recordcount_names_the_missing_table(server, table):
 def test_only_tikv_has_its_limit_of_rows(server):
     """etcd refuses such records."""
     large = invoke(server, "load --dry-run", recordcount=1, fieldlength=1_000_000).output
-    assert ("9.5 MiB; TiKV refuses those above 8 MiB" in large) == (server.database == "tikv")
-    assert "TiKV refuses" not in invoke(server, "load --dry-run", recordcount=1, fieldlength=800_000).output
+    assert ("9.5 MiB; TiKV rejects those above 8 MiB" in large) == (server.database == "tikv")
+    assert "TiKV rejects" not in invoke(server, "load --dry-run", recordcount=1, fieldlength=800_000).output
 
 
 @pytest.mark.parametrize("fieldcount", [500, 2000])

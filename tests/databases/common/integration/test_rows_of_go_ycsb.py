@@ -36,5 +36,5 @@ def test_a_description_does_not_outlive_a_table_that_go_ycsb_replaces(server, ta
     invoke(server, "run -P workloada", 2, **run)
     server.sql(f"DROP TABLE {table}")
     restore(server, table)
-    assert "its description is not used" in invoke(server, "run -P workloada", **run).stderr
+    assert "its manifest is not used" in invoke(server, "run -P workloada", **run).stderr
     assert COMPLETE in invoke(server, "verify data", **run).stdout

@@ -183,7 +183,7 @@ def test_the_settings_are_read_through_pgbouncer(loaded):
 def test_behind_twemproxy_there_is_one_note(loaded):
     result = loaded.run(**UPDATES, target=0, operationcount=20)
     assert not result.accounting.failed
-    assert result.diagnosis.gap == "the server's settings and counters (a proxy or an ACL refuses INFO)"
+    assert result.diagnosis.gap == "the server's settings and counters (a proxy or an ACL rejects INFO)"
 
 
 @on(SlowMariaDB, SlowPostgreSQL)

@@ -95,7 +95,7 @@ def test_a_run_needs_the_parts_that_were_added_since_the_load(server, table):
         assert calls[-1] == parts[-1]
         assert run(server, scenario, recordcount=2).accounting.ok == 1
     assert run(server, shop(server, table, "step_renamed")).accounting.ok == 1
-    with pytest.raises(RunError, match="anew"):
+    with pytest.raises(RunError, match="start over"):
         run(server, shop(server, table, "step", "step_added"))
 
 

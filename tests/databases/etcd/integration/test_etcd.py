@@ -105,7 +105,7 @@ def test_rights_on_the_table_alone_cost_only_the_notes(with_users, table):
     records = {"table": table, "recordcount": 20, "operationcount": 20}
     user = new_user(with_users, table, {f"{table}:": "readwrite"})
     for command in ("load", "run -P workloada"):
-        assert "the table has no description" in words(invoke(with_users, command, **records, **user).output)
+        assert "the table has no manifest" in words(invoke(with_users, command, **records, **user).output)
     assert "20 keys" in invoke(with_users, "drop --yes", table=table, **user).stdout
 
 

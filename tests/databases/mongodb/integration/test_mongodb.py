@@ -24,7 +24,7 @@ def database(mongodb):
 def test_a_collection_with_documents_of_others_is_not_dropped(mongodb, database, table, document):
     invoke(mongodb, "load --ignore-manifest", table=table, recordcount=5)
     database[table].insert_one(dict(document))
-    assert "is not that of a benchmark" in invoke(mongodb, "drop --yes", 2, table=table).stderr
+    assert "is not a benchmark table" in invoke(mongodb, "drop --yes", 2, table=table).stderr
     invoke(mongodb, "load", 2, table=table, recordcount=5, dropdata=True)
     assert database[table].count_documents({}) == 6
     invoke(mongodb, "drop --yes --all-keys", table=table)

@@ -55,7 +55,7 @@ def test_the_notes_of_a_load_without_records_are_found(plain, connected, table):
     url = f"mongodb://{plain.address}/admin"
     said(f"load -p recordcount=7 {AS_RELEASED}", url, table)
     connected.admin[table].drop()
-    assert "and its description" in said("drop --yes", url, table)
+    assert "and its manifest" in said("drop --yes", url, table)
     assert not connected.admin["ycsbpy.tables"].count_documents({"_id.table": table})
 
 

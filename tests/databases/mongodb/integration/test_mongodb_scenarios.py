@@ -90,7 +90,7 @@ def test_an_answer_has_the_whole_cursor_up_to_a_limit(server, database, table, m
             "Not enough data-bearing nodes",
         ),
         (lambda table: [insert(table, 2**70)], "failed", "8-byte ints"),
-        (lambda table: [insert(table, 2, writeConcern={"w": 0})], "failed", "nobody knows"),
+        (lambda table: [insert(table, 2, writeConcern={"w": 0})], "failed", "writes are not acknowledged"),
         (lambda table: [{"find": table, "tailable": True}], "failed", "would never end"),
         (lambda table: ["find"], "failed", "takes one document"),
     ],

@@ -116,7 +116,7 @@ def test_a_setting_of_tls_that_the_engine_lacks_is_honoured_in_python(secured, t
 
 @on(PostgreSQL)
 def test_a_login_that_is_not_allowed_is_refused(server, table):
-    with pytest.raises(ClusterError, match=r'asks for the login "none", which pg\.require_auth'):
+    with pytest.raises(ClusterError, match=r'asks for the authentication method "none", which pg\.require_auth'):
         load(f"postgres://{server.address}/postgres?require_auth=!none", table, "auto")
 
 

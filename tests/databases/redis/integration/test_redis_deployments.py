@@ -115,7 +115,7 @@ def test_a_sentinel_names_its_master(table):
     [
         (
             {"redis.write_timeout": "1s"},
-            "redis.write_timeout has no effect: a call has one time limit, which is the 3 s",
+            "redis.write_timeout has no effect: a request has a single timeout, which is the 3 s",
         ),
         ({"redis.read_timeout": "1s", "redis.pool_timeout": "9s"}, "redis.read_timeout has no effect"),
         ({"redis.max_redirects": 5}, "redis.max_redirects has no effect"),

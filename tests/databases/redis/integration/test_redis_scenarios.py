@@ -100,7 +100,7 @@ def test_what_would_harm_other_clients_is_refused_with_advice(server):
         (("WATCH", "key"), "EVAL"),
         (("MULTI",), "MULTI and EXEC must be in one call"),
         (([("MULTI",), ("MULTI",), ("EXEC",), ("EXEC",)],), "MULTI and EXEC must be in one call"),
-        (([("MULTI",), ("EXEC", "now")],), "no further words"),
+        (([("MULTI",), ("EXEC", "now")],), "takes no arguments"),
         (("GET key",), "each word"),
         ((["GET", "key"],), r"db.command\(\*words\)"),
         ((), "needs the words"),

@@ -96,7 +96,10 @@ def test_a_rare_login_stays_in_python(server, table):
     server.sql(f"CREATE USER {table} IDENTIFIED WITH sha256_password BY 'pw'; GRANT ALL ON test.* TO {table}")
     login = {"mysql.user": table, "mysql.password": "pw", "mysql.sslmode": "require"}
     summary = work(ycsbpy.load, server, table, login)
-    assert (summary.engine, summary.why_python) == ("python", "the engine does not know the login 'sha256_password'")
+    assert (summary.engine, summary.why_python) == (
+        "python",
+        "the engine does not support the authentication plugin 'sha256_password'",
+    )
 
 
 @on(PostgreSQL)

@@ -189,7 +189,7 @@ def test_a_server_that_only_reads_is_refused_for_writes(server, table, request):
     else:
         server.sql("SET GLOBAL read_only = 1")
         request.addfinalizer(lambda: server.sql("SET GLOBAL read_only = 0"))
-    assert "only reads" in refusal(server, "run -P workloada", table=table, **SMALL, **user)
+    assert "is read-only" in refusal(server, "run -P workloada", table=table, **SMALL, **user)
     invoke(server, "run -P workloadc", table=table, **SMALL, **user)
 
 

@@ -152,7 +152,7 @@ def test_workers_share_one_schema(server, table, shop):
 @on(PostgreSQL)
 def test_a_dry_run_shows_statements_and_sends_nothing(server, table, shop):
     assert f"INSERT INTO {table}_order VALUES ($1, $2)" in invoke(server, f"load {shop()} --dry-run").output
-    assert "depends on the server's answers" in invoke(server, f"run {shop()} --dry-run").output
+    assert "depends on the server's responses" in invoke(server, f"run {shop()} --dry-run").output
     assert tables_like(server, table) == []
 
 

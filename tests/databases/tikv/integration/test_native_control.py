@@ -191,7 +191,7 @@ def test_a_pd_of_another_cluster_is_not_followed() -> None:
                 assert await asyncio.to_thread(directory.region, b"k") is not None
                 directory.client.cluster_id += 1
                 directory.client.forget_leader()
-                with pytest.raises(ClusterError, match="is of another cluster"):
+                with pytest.raises(ClusterError, match="belongs to another cluster"):
                     await asyncio.to_thread(directory.region, b"k")
             finally:
                 directory.close()

@@ -181,7 +181,7 @@ def key_of(found: DatabaseObject) -> tuple[str, str]:
 def name_parts(name: str) -> list[str]:
     """The name of a table of ``tables=``, after that of its schema if it has one."""
     if (parts := _NAME.fullmatch(name)) is None:
-        raise UsageError(f"tables: {printable(name)} is no name of a table; write it as in your statements")
+        raise UsageError(f"tables: {printable(name)} is not a table name; write it as in your statements")
     return [part for part in parts.groups() if part]
 
 

@@ -114,7 +114,7 @@ class ScriptReader:
 
     def _objection(self, tokens: Sequence[str], words: Sequence[str]) -> str:
         if any(token[0] in self._unusual_quotes and _ESCAPED_QUOTE.search(token) for token in tokens):
-            return "has a backslash before a quote, and a setting leaves it unclear where that text ends"
+            return "has a backslash before a quote, and a setting leaves it unclear where that string ends"
         if words[0] == "set" and "," in words and _replication_setting(words):
             return "changes replication together with other settings"
         if words[0] == "flashback" and (words[1:2] == ["cluster"] or {"timestamp", "tso"} & set(words)):

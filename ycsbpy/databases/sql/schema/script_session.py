@@ -60,7 +60,9 @@ class ScriptSession(SqlSession):
         if steps is None:
             return _send_one(self, text, values)
         if values:
-            raise UsageError("db.sql: a script takes no values; send the statement with the marks by itself")
+            raise UsageError(
+                "db.sql: a script takes no parameters; send the statement with the placeholders separately"
+            )
         if self._channel is not None and self._channel.is_in_transaction:
             raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
         for step in steps:
@@ -157,7 +159,7 @@ async def _send(
         may_pass = exists and may_be_repeated and not is_in_transaction and _DEFINITION.match(text)
         if not may_pass or not await guard.meets_own_work(statement):
             raise
-        say(f"passed over a statement: {result.detail}")
+        say(f"skipped a statement: {result.detail}")
         return Rows()
     except BaseException:
         guard.failed(statement, is_certain=False, is_script=is_script)

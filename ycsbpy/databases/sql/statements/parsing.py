@@ -118,7 +118,7 @@ def parse(text: str, syntax: Syntax) -> Parsed:
     marks = [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
     order = [int(mark["mark"]) - 1 for mark in marks]
     if len(order) > MOST_VALUES or set(order) != set(range(len(set(order)))):
-        raise UsageError(f"db.sql: number the marks from $1 without a gap, up to ${MOST_VALUES}")
+        raise UsageError(f"db.sql: number the placeholders from $1 without a gap, up to ${MOST_VALUES}")
     if syntax.is_mysql:
         starts, ends = [0, *(mark.end() for mark in marks)], [*(mark.start() for mark in marks), len(text)]
         text = "?".join(text[start:end] for start, end in zip(starts, ends, strict=True))
@@ -207,7 +207,9 @@ def _width(names: Sequence[str], last: int) -> int:
 def refuse_unsupported(text: str, syntax: Syntax) -> None:
     """Raise for a text that cannot be sent, or after which the server waits for a stream of data or sends one."""
     if "\0" in text:
-        raise UsageError("db.sql: the statement contains a zero byte; pass bytes as a value, with a mark such as $1")
+        raise UsageError(
+            "db.sql: the statement contains a zero byte; pass bytes as a parameter, with a placeholder such as $1"
+        )
     words = _words(text, syntax)
     verb = next(words, "")
     pairs = set(itertools.pairwise(words)) if verb in ("copy", "load") else ()

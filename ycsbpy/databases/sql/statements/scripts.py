@@ -128,7 +128,7 @@ def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bo
         place = piece.end()
         if piece["unended"]:
             line = text.count("\n", 0, piece.start()) + 1
-            raise ScriptRefusedError(f"db.sql: line {line} of the text: no end is found for {printable(piece[0], 30)}")
+            raise ScriptRefusedError(f"db.sql: line {line} of the SQL: no end is found for {printable(piece[0], 30)}")
         if piece["command"] and syntax.is_mysql and words:  # it is a column of that name
             place = piece.start("delimiter")
         elif piece["command"] and syntax.is_mysql:
