@@ -1,6 +1,6 @@
 # The documentation as a site: python -m pip install -e '.[docs]' && python -m mkdocs serve
 site_name: ycsbpy
-site_description: YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB
+site_description: Benchmarks for TiKV, TiDB, MySQL, PostgreSQL, Redis, etcd and MongoDB
 copyright: Apache-2.0
 docs_dir: docs
 site_dir: build/site
@@ -31,56 +31,56 @@ validation:
   nav: {omitted_files: warn, not_found: warn}
   links: {not_found: warn, anchors: warn}
 nav:
-  - Start: index.md
-  - install.md
+  - Overview: index.md
+  - Installation: install.md
   - Coming from:
-      - coming-from-go-ycsb.md
-      - coming-from-ycsb.md
-      - coming-from-sysbench.md
-      - coming-from-go-tpc.md
-      - coming-from-pgbench.md
+      - sysbench: coming-from-sysbench.md
+      - go-tpc (TPC-C): coming-from-go-tpc.md
+      - go-ycsb: coming-from-go-ycsb.md
+      - YCSB (Java): coming-from-ycsb.md
+      - pgbench, memtier_benchmark: coming-from-pgbench.md
   - Run a benchmark:
-      - databases.md
-      - tidb.md
-      - tables.md
-      - load.md
-      - machines.md
-      - kubernetes.md
-      - security.md
-      - commandline.md
+      - Databases and connections: databases.md
+      - TiDB: tidb.md
+      - Load and drop tables: tables.md
+      - Target rates and SLOs: load.md
+      - Multiple cores and machines: machines.md
+      - Kubernetes: kubernetes.md
+      - Configuration: commandline.md
+      - Security: security.md
   - Workloads:
-      - workloads.md
-      - scenarios.md
-      - keys.md
-      - own-statements.md
-      - traces.md
+      - Choose a workload: workloads.md
+      - Scenarios in Python: scenarios.md
+      - Custom SQL and commands: own-statements.md
+      - Key-value API: keys.md
+      - Trace replay: traces.md
   - Results:
-      - report.md
-      - outputs.md
-      - why.md
-      - capacity.md
-      - sweep.md
-      - compare.md
+      - Throughput and latency: report.md
+      - Find the bottleneck: why.md
+      - Find the capacity: capacity.md
+      - Compare settings (sweeps): sweep.md
+      - Detect regressions: compare.md
+      - Output formats: outputs.md
   - TiKV:
-      - tutorial.md
-      - playground.md
-      - safety.md
-      - consistency.md
-      - transactions.md
+      - Replication tutorial: tutorial.md
+      - Local clusters (playgrounds): playground.md
+      - Safety checks: safety.md
+      - Consistency and fault tests: consistency.md
+      - Transactions: transactions.md
   - Tools and Python:
-      - shell.md
-      - library.md
-      - plugins.md
+      - Interactive shell: shell.md
+      - Python library: library.md
+      - Plugins: plugins.md
   - Reference:
-      - glossary.md
-      - problems.md
-      - cli.md
-      - properties.md
-      - limits.md
-      - api.md
-      - formats.md
-      - upgrading.md
+      - Commands and flags: cli.md
+      - Properties: properties.md
+      - Problems and warnings: problems.md
+      - Python API: api.md
+      - Input limits: limits.md
+      - Stored formats: formats.md
+      - Upgrading: upgrading.md
+      - Glossary: glossary.md
   - How it works:
-      - performance.md
-      - design.md
-      - minicluster.md
+      - Performance: performance.md
+      - Design: design.md
+      - The embedded cluster: minicluster.md

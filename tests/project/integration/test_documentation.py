@@ -92,6 +92,7 @@ ELSEWHERE = {
     "docs/coming-from-go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
     "docs/coming-from-sysbench.md": "it needs a TiDB and sysbench; test_oltp.py has commands like these",
     "docs/tidb.md": "it needs a TiDB; .ci/real starts one",
+    "docs/install.md": "it installs from the network; .ci/run and .ci/try-wheel have commands like these",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
     "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
 }
