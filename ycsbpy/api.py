@@ -8,10 +8,11 @@
     print(ycsbpy.table(summary))
 
 Pass properties as keyword arguments, or in ``properties={"tikv.pd": "10.0.1.5:2379"}`` if their name contains a dot.
-Values can be Python values (``target=1000``) or text; ``None`` sets nothing. Invalid settings raise the
-exceptions of ``ycsbpy.errors``. Failed operations raise nothing; they are in the summary. Its ``problems`` tell what
-limits the figures. Flags that set a property work as arguments too: ``threads=16``, ``pd="10.0.1.5:2379"``,
-``duration="30s"``, ``warmup=10``, ``allow_errors="1%"``.
+Values can be Python values (``target=1000``) or strings; ``None`` sets nothing. Flags that set a property work as
+arguments too: ``threads=16``, ``pd="10.0.1.5:2379"``, ``duration="30s"``, ``warmup=10``, ``allow_errors="1%"``.
+
+Invalid settings raise the exceptions of ``ycsbpy.errors``. Failed operations and missed SLOs do not raise, so check the
+summary's ``problems`` before you use its metrics.
 """
 
 from __future__ import annotations
@@ -81,19 +82,22 @@ def load(
 ) -> Summary:
     """Load the records of a workload and return a summary.
 
-    ``files`` are property files or names of shipped workloads; later ones override earlier ones. ``driver`` is an open
-    driver, which stays open; if you had to open it on an event loop, use ``load_async`` there. Without it, ``database``
-    is a name or a connection URL. ``workload`` replaces the property of that name. ``workers`` is a number of
-    processes on this machine, ``"auto"``, or the address of a Dask scheduler. ``save`` is a file for
-    the complete result: a web page if its name ends with ``.html``, otherwise a JSON document, for ``ycsbpy compare``,
-    ``ycsbpy report`` and ``read_document``. Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load
-    cannot start.
+    - ``files``: property files or names of built-in workloads. Later ones override earlier ones. One of them may be a
+      scenario, or a scenario's Python file.
+    - ``database``: a database's name or a connection URL.
+    - ``driver``: an open driver to use instead of ``database``. It stays open. If you opened it on an event loop, call
+      ``load_async`` on that loop.
+    - ``workload``: an object that replaces the ``workload`` property.
+    - ``workers``: a number of processes on this machine, ``"auto"``, or the address of a Dask scheduler.
+    - ``save``: a file for the complete result. A name that ends with ``.html`` gives an HTML report. Any other name
+      gives a JSON report, which ``ycsbpy compare``, ``ycsbpy report`` and ``read_document`` can read.
+    - ``resume``: continue an interrupted load with its stored properties. If that load is already complete, the summary
+      has no operations.
 
-    One of the files may be a scenario, or its Python file. With ``resume``, an interrupted load continues with the
-    properties that it has stored. If it is complete, the summary has no operations.
+    Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load cannot start.
 
-    On the main thread, Ctrl-C, SIGTERM and SIGHUP end the load instead of your program, and you get the results until
-    then. The summary's ``stopped_by`` is then ``interrupt``.
+    On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the load instead of your program. The summary then has the
+    results so far, and its ``stopped_by`` is ``interrupt``.
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
@@ -119,13 +123,14 @@ def run(
     check: bool | None = None,
     **more: Any,
 ) -> Summary:
-    """Run the operations of a workload and return a summary. The first arguments are those of ``load``. The number of
-    records and their form come from the table's description.
+    """Run the operations of a workload and return a summary.
 
-    ``baseline``, ``fail_on`` and ``fail_inconclusive`` compare the result with earlier ones, as ``compare`` does; a
-    forbidden change is one of the summary's ``problems``. ``junit`` is a file for JUnit XML.
+    The number and the layout of the records come from the table's manifest. The first arguments are those of ``load``.
 
-    With ``check``, the checks of a scenario run afterwards. One that does not hold is a problem with the exit code 3.
+    - ``baseline``, ``fail_on``, ``fail_inconclusive``: compare the result with earlier runs, as ``compare`` does. A
+      regression beyond ``fail_on`` becomes one of the summary's ``problems``.
+    - ``junit``: a file for JUnit XML.
+    - ``check``: run the scenario's checks afterwards. A failed check is a problem with exit code 3.
     """
     call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
@@ -146,9 +151,10 @@ async def load_async(
     resume: bool = False,
     **more: Any,
 ) -> Summary:
-    """Load the records of a workload on the running event loop. Use it with a ``Driver`` that was opened there.
+    """Load the records of a workload on the running event loop. Use this with a ``Driver`` opened on that loop.
 
-    ``stop.request()`` ends the load, and you get the results until then. The other arguments are those of ``load``."""
+    ``stop.request()`` stops the load, which then returns the results so far. The other arguments are those of ``load``.
+    """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
         with call.on_given_table():
@@ -200,11 +206,12 @@ def capacity(
     junit: str | Path | None = None,
     **more: Any,
 ) -> Document:
-    """Search for about ``minutes`` for the highest rate, up to ``max_rate``, that meets the objectives in ``slo``. The
-    other arguments are those of ``run``.
+    """Find the highest throughput that meets the SLOs in ``slo``, and return the report.
 
-    The rate is ``capacity.rate`` of the returned document. Read its ``headlines`` first: without a result, ``capacity``
-    is ``None``, and they say why.
+    The search takes about ``minutes``, and tries no rate above ``max_rate``. The other arguments are those of ``run``.
+
+    The report's ``capacity.rate`` is the result. If the search has no result, ``capacity`` is ``None``, and the
+    report's ``headlines`` say why.
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
@@ -227,9 +234,15 @@ def replay(
     keep_misses: bool = False,
     **more: Any,
 ) -> Summary:
-    """Run the operations in the file ``trace``, or in a list of files, and return a summary. ``speed`` is a multiple
-    of the recorded one. ``preload`` first writes the records that the trace expects; with ``keep_misses``, not those
-    that were missing when it was recorded. The other arguments are those of ``load``."""
+    """Replay the operations of a trace and return a summary.
+
+    - ``trace``: a file, or a list of files.
+    - ``speed``: a multiple of the recorded speed.
+    - ``preload``: first write the records that the trace expects.
+    - ``keep_misses``: do not preload the records that were missing when the trace was recorded.
+
+    The other arguments are those of ``load``.
+    """
     call = _Call(files, database, {**(properties or {}), **more}, driver, save=save)
     config = call.config()
     with replay_job(
@@ -249,10 +262,12 @@ def verify_data(
     logs: str | Path | Sequence[str | Path] = (),
     **more: Any,
 ) -> Verification:
-    """Read every loaded record, or run the checks of a scenario. With ``logs`` of loads and runs (``writelog``), prove
-    that none of their writes is lost. The other arguments are those of ``load``.
+    """Verify the data: read every loaded record, or run the checks of a scenario.
 
-    Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if one cannot be read.
+    Pass the ``logs`` that loads and runs have written (property ``writelog``) to prove that no acknowledged write was
+    lost. The other arguments are those of ``load``.
+
+    Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if a record cannot be read.
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, None, workers, save)
     if driver is not None and not driver.needs_tikv:
@@ -275,10 +290,10 @@ def drop(
     all_keys: bool = False,
     **more: Any,
 ) -> Dropped:
-    """Delete the table that the property ``table`` names, with its description, without asking.
+    """Delete the table named by the property ``table``, and its manifest, without asking for confirmation.
 
-    Keys that only begin like those of the table stay, and the result counts them; ``all_keys`` deletes them too. Raises
-    ``ClusterError`` if there is no cluster or it fails; another call then deletes the rest.
+    Keys that merely share the table's prefix are kept, and the result counts them. ``all_keys`` deletes them too.
+    Raises ``ClusterError`` if there is no cluster or the cluster fails. Call ``drop`` again to delete the rest.
     """
     from ycsbpy.commands import drop as dropping
 

@@ -195,7 +195,7 @@ class Draw:
         """Which of the weighted operations this is, as an index."""
 
     def restart(self) -> None:
-        """Begin again, so that a repeated transaction makes the same choices."""
+        """Restart the random sequence, so that a retried transaction makes the same choices."""
 
     def uniform(self, n: int) -> int:
         """An integer from 0 to n - 1, all equally often."""
@@ -473,10 +473,11 @@ class DbCalls:
 
     def __init__(self, table: object, calls: object) -> None: ...
     def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
-        """The value of a key, or ``None``. A pessimistic transaction locks the key, unless ``lock`` is false."""
+        """Read a key's value, or ``None`` if it is missing. A pessimistic transaction locks the key, unless ``lock`` is
+        false."""
 
     def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> Coroutine[Any, Any, dict[bytes, bytes]]:
-        """The keys that exist, with their values."""
+        """Read several keys, and return those that exist with their values."""
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         """Write a key. Raw data expire after ``ttl`` seconds; the default is ``tikv.ttl``."""
@@ -493,12 +494,13 @@ class DbCalls:
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Coroutine[Any, Any, bool]:
-        """Write a key if it has the expected value (``None``: if it is absent), and say whether it had. This needs raw
-        data and ``Scenario(atomic=True)``."""
+        """Write a key only if it has the ``expected`` value, and return whether it was written. ``None`` expects a
+        missing key. This needs raw data and ``Scenario(atomic=True)``."""
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        """Run a statement on PostgreSQL or MySQL, with ``values`` for its marks ``$1``, ``$2`` and so on. The answer is
-        a list of tuples, whose ``changed`` counts the rows that were inserted, updated or deleted."""
+        """Execute a statement on PostgreSQL or MySQL, with ``values`` as the parameters ``$1``, ``$2`` and so on.
+        Return the rows as a list of tuples. The list's ``changed`` is the number of rows inserted, updated or
+        deleted."""
 
     def _with_reply(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _scanned(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...

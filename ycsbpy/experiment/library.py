@@ -51,10 +51,14 @@ def sweep(
 ) -> SweepResult:
     """Run each combination of some values, such as ``vary={"threadcount": [8, 32]}``, and compare the results.
 
-    The arguments are those of ``run`` and the flags of ``ycsbpy sweep``. ``before`` can also be a function, which gets
-    the varied values as texts. Reports are kept only with ``out``; then the same call continues after an interruption.
-    Progress goes to standard error, unless ``quiet`` is set. Ctrl-C returns the results until then. Raises
-    ``UsageError`` or ``ClusterError`` if the sweep cannot begin; failed runs are in the result's ``problems``.
+    The arguments are those of ``run`` and the flags of ``ycsbpy sweep``, with these differences:
+
+    - ``before`` can also be a function, which receives the varied values as strings.
+    - Reports are kept only if ``out`` names a folder. The same call then resumes an interrupted sweep.
+    - Progress goes to standard error, unless ``quiet`` is set.
+
+    Ctrl-C returns the results so far. Raises ``UsageError`` or ``ClusterError`` if the sweep cannot start. Failed runs
+    do not raise; they are in the result's ``problems``.
     """
     values = {**(properties or {}), **more}
     time = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}

@@ -177,22 +177,28 @@ class Interval:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Summary:
-    """The result of one phase.
+    """The result of one phase, such as a load or a run: throughput, latencies, counts and errors.
 
-    ``elapsed_ns`` is the time from the start of the phase to the end of its last operation, and ``cpu_ns`` the CPU time
-    that this process used in it. ``stopped_by`` is empty if the phase completed; otherwise it is ``time limit``,
-    ``interrupt``, ``no progress``, ``missing records``, ``a mistake in the scenario`` or ``a missed objective``.
-    ``problems`` has the worst one first; read them before the figures.
-    The native engine provides ``attempts`` and ``client_load``; retries of inserts provide ``attempts`` too.
-    With ``batch`` above 1, each operation is one call for this number of records, and the last one has ``short_batch``
-    fewer. ``inner`` has the reads and updates inside of read-modify-writes, which are not in ``series`` (see
-    ``with_inner``). ``objectives`` says whether the phase met each of its objectives. ``load_generators`` has one entry
-    for each, if several shared the phase. ``windows`` is the time line, and ``stores`` has the addresses of the leader
-    stores in it, if the driver knows them. ``recovery`` is set if something failed.
+    Check ``problems``, which lists the worst problem first, before you use metrics such as ``throughput`` and
+    ``p99()``.
 
-    If the target rate changed, ``target`` is its average, and ``targets`` has points of it as seconds since the start
-    and operations per second, with straight lines between them. ``scheduled_ns`` is the time in which the operations
-    were due. It is 0 if they were due exactly at the target rate.
+    ``elapsed_ns`` runs from the start of the phase to the end of its last operation. ``cpu_ns`` is this process's CPU
+    time during the phase. ``stopped_by`` is empty if the phase completed. Otherwise, it is ``time limit`` (the duration
+    has passed), ``interrupt``, ``no progress``, ``missing records``, ``a mistake in the scenario`` (a programming
+    error) or ``a missed objective`` (an SLO).
+
+    ``objectives`` has a verdict for each SLO. ``windows`` is the time series, and ``stores`` has the addresses of the
+    leader stores that appear in it, if the driver knows them. ``recovery`` is set if something failed. If several
+    processes shared the phase, ``load_generators`` has an entry for each. The native engine provides ``attempts`` and
+    ``client_load``. Retried inserts also provide ``attempts``.
+
+    With ``batch`` above 1, each operation is a batch of that many records, and the last batch has ``short_batch``
+    fewer. ``inner`` has the reads and updates inside read-modify-writes, which are not in ``series`` (see
+    ``with_inner``).
+
+    If the target rate changed, ``target`` is its average, and ``targets`` has pairs of seconds since the start and
+    operations per second, between which the rate changed linearly. ``scheduled_ns`` is the time span in which the
+    operations were due, or 0 if they were due exactly at the target rate.
     """
 
     phase: str
@@ -224,21 +230,21 @@ class Summary:
     times: Mapping[str, Mapping[str, int]] = field(default_factory=dict, repr=False)
     """Where the time of each kind of operation went, as sums by name. Only the native driver measures this."""
     diagnosis: Diagnosis | None = None
-    """Where the time went, what limited the phase, and the servers. Only phases on TiKV and other servers have one."""
+    """The latency breakdown, the bottlenecks and the servers' setup. Only phases on a database server have one."""
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
-    """What the calls of each operation did. Only scenarios have this."""
+    """The statistics of each operation's database calls. Only scenarios have them."""
     engine: str = ""
     """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none."""
     why_python: str = ""
     """Why the native engine did not run the clients, if the driver has one."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """The records that each step has written. Only a scenario's load in blocks has this."""
+    """The number of records that each load step has written. Only a scenario's batched load has this."""
     sql_scenario: str = ""
     """The name of the scenario, if it ran on an SQL server. Reports before version 0.7.0 have none."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """What limited the phase, the most important first. A healthy run has none."""
+        """The bottlenecks of the phase, the most important first. A healthy run has none."""
         return self.diagnosis.findings if self.diagnosis else ()
 
     def __post_init__(self) -> None:
@@ -255,7 +261,8 @@ class Summary:
 
     @property
     def block_sizes(self) -> dict[str, float]:
-        """The average records in a successful operation of each step; empty unless the phase is a load in blocks."""
+        """The mean number of records in a successful batch of each load step. Only a scenario's batched load has
+        this."""
         return mean_blocks(self.records_by_kind, self.series)
 
     @property
@@ -283,7 +290,7 @@ class Summary:
 
     @property
     def stages(self) -> tuple[StageFigures, ...]:
-        """The rate and the latencies of each stage, if the target rate changed."""
+        """The throughput and the latencies of each stage, if the target rate changed."""
         return stage_figures(self.targets, self.windows, self.batch)
 
     def target_at(self, second: float) -> float | None:
@@ -328,8 +335,9 @@ class Summary:
         return max(last, default=0)
 
     def percentile(self, rank: float, name: str = TOTAL) -> float:
-        """Return a latency in milliseconds, for example ``summary.percentile(99.9, "READ")``. With a target, it counts
-        from when the operation was due. Raises ``UsageError`` if there is no such series."""
+        """Return a latency percentile in milliseconds, as in ``summary.percentile(99.9, "READ")``. With a target rate,
+        this is the response time, which is corrected for coordinated omission. Raises ``UsageError`` if there is no
+        such series."""
         return percentiles(self._latencies(name), [rank])[rank] / 1e6
 
     def _latencies(self, name: str) -> LatencyCounts:
@@ -365,14 +373,14 @@ class Summary:
         return self.percentile(99.0, name)
 
     def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:
-        """Return the most important figures of one kind of operation, or of all."""
+        """Return the key metrics of one kind of operation, or of all operations together."""
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
         return _glance(name, self.seconds, stats, self.series, self.block_sizes)
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
-        """Return the most important figures of each kind of operation, sorted by name. With ``over_time``, they include
-        the p99 over time, which takes seconds after a run of a day."""
+        """Return the key metrics of each kind of operation, sorted by name. ``over_time`` adds the p99 over time, which
+        takes seconds to compute for a day-long run."""
         glances = [self.glance(name, service=service) for name in sorted(self.by_kind)]
         if not over_time:
             return glances
@@ -380,11 +388,11 @@ class Summary:
         return [replace(glance, p99_over_time_ns=p99_over_time[glance.name]) for glance in glances]
 
     def to_pandas(self, *, over_time: bool = False) -> Any:
-        """Return the figures as a ``pandas.DataFrame``, with one row per series, or per second and series."""
+        """Return the metrics as a ``pandas.DataFrame``, with one row per series, or per second and series."""
         return notebook.frame(self._points() if over_time else self._rows(), None if over_time else "operation")
 
     def plot(self) -> Any:
-        """Return a ``matplotlib`` figure of the rate and the latency over time."""
+        """Return a ``matplotlib`` figure of throughput and latency over time."""
         return notebook.plot([point for point in self._points() if point["operation"] == TOTAL])
 
     def __repr__(self) -> str:

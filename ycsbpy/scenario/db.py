@@ -92,11 +92,15 @@ class Table:
 
 
 class Db(DbCalls):
-    """The database, as the functions of a scenario see it. Await each call; ``asyncio.gather`` makes several at once.
+    """The ``db`` object, through which a scenario's functions reach the database.
 
-    Keys and values are ``bytes``, and no key leaves the table; ``sql`` and ``command`` reach whatever they name. An
-    absent key is an answer. A call that fails raises an exception, and the operation counts as failed even if you catch
-    it, unless ``expect=`` names the refusal.
+    Await each call, or use ``asyncio.gather`` to make several concurrently.
+
+    In the key-value API, keys and values are ``bytes``, all keys are confined to the scenario's table, and a missing
+    key is not an error. ``sql`` and ``command`` can reach any table or key that they name.
+
+    A failed call raises an exception. The operation then counts as failed even if you catch the exception, unless
+    ``expect=`` names the error.
     """
 
     __slots__ = ()
@@ -106,8 +110,8 @@ class Db(DbCalls):
 
     @property
     def client(self) -> int:
-        """The number of the client that does this operation: from 0 to below ``threadcount``, and unique over all
-        workers and shards. A function that runs outside of the clients, such as a check, gets 0."""
+        """The number of the client that runs this operation, from 0 to ``threadcount - 1``. It is unique across all
+        workers and shards. A function that no client runs, such as a check, gets 0."""
         return CLIENT_NUMBER.get()
 
     def scan(
@@ -120,8 +124,8 @@ class Db(DbCalls):
         reverse: bool = False,
         keys_only: bool = False,
     ) -> Coroutine[Any, Any, list[Pair]]:
-        """The pairs of key and value with ``start <= key < end`` whose keys begin with ``prefix``, in order, up to
-        ``limit``. ``reverse`` begins at the last one. With ``keys_only``, the values are empty. Scans lock nothing."""
+        """Read up to ``limit`` key-value pairs in key order, with ``start <= key < end`` and the given ``prefix``.
+        ``reverse`` starts at the last key. With ``keys_only``, the values are empty. Scans take no locks."""
         start, end = _range(start, end, prefix)
         if limit is None:
             return self._combined(_as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
@@ -150,8 +154,9 @@ class Db(DbCalls):
             start, end = (start, last) if reverse else (last + b"\0", end)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        """Send a command. Redis takes its words, or a list of commands as one pipeline; it answers with ``bytes``,
-        numbers, lists and ``None``. MongoDB takes the command's document, and answers with one."""
+        """Send a custom command and return the response. For Redis, pass the command's words, or a list of commands to
+        send as one pipeline; the response consists of ``bytes``, numbers, lists and ``None``. For MongoDB, pass a
+        command document; the response is a document."""
         try:
             command = self._calls.command
         except AttributeError:
@@ -169,9 +174,9 @@ class Db(DbCalls):
         pessimistic: bool | None = None,
         isolation: str = "",
     ) -> Coroutine[Any, Any, Answer]:
-        """Call ``work(db, *arguments)`` with the ``db`` of a new transaction, commit, and return its result. After a
-        conflict it is called again. This is for operations that are more than one transaction. On an SQL server,
-        ``isolation`` names a level, such as ``"serializable"``."""
+        """Run ``work(db, *arguments)`` in a new transaction, commit, and return its result. ``work`` receives the
+        transaction's ``db``, and is retried after a conflict. Use this for an operation that has several transactions.
+        On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._calls, "end_record"):  # a block of a load is one transaction anyway
             return self._combined(_without_rollback(work(self, *arguments)), 0)
@@ -188,8 +193,8 @@ class Db(DbCalls):
         return self._combined(_without_rollback(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
-        """Count an event of your own, such as ``"out of stock"``, for this operation. It needs no ``await``. The events
-        of a transaction that is repeated count only once. An operation can have 100 different ones."""
+        """Increment a custom counter of this operation, such as ``"out of stock"``. Do not await this call. A retried
+        transaction counts its events only once. An operation can have up to 100 counters."""
         known = self._tally.events if self._tally else {}
         pending = self._events or {}
         if not isinstance(event, str) or not (event in known or event in pending):

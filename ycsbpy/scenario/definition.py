@@ -80,17 +80,18 @@ _ONLY_SCHEMA = Step("no_load_step", _write_nothing, ())
 
 
 class Scenario:
-    """The workload of your application: named operations, load steps, parameters and checks.
+    """A custom workload that models your application: named operations, load steps, parameters and checks.
 
-    ``name`` is also the default table. A load step without a ``count`` has ``recordcount`` records. The data are
-    transactional if a step has ``transaction``, or with ``transactions``; otherwise they are raw. Without
-    ``read_timestamps``, a ``get`` of transactional data outside a transaction asks PD for no timestamp. ``atomic`` is
-    TiKV's mode for raw data that ``compare_and_swap`` needs. ``properties`` are further defaults, such as
-    ``{"threadcount": 64}``.
-
-    ``tables`` names what the schema and the load create with ``db.sql`` or ``db.command``: tables, collections, or
-    prefixes of keys on Redis. ``drop`` deletes them, and the other objects that the schema has created in SQL. If the
-    names depend on parameters, pass a function that returns the names; its arguments are filled by name.
+    - ``name``: the scenario's name, which is also its default table.
+    - ``recordcount``: the number of records of a load step that has no ``count``.
+    - ``tables``: the tables, collections or Redis key prefixes that the schema and the load create with ``db.sql`` or
+      ``db.command``. ``drop`` deletes these, and the other SQL objects that the schema has created. If the names depend
+      on parameters, pass a function that takes those parameters by name and returns the names.
+    - ``transactions``: use transactional data instead of raw data. Any step with ``transaction`` implies this.
+    - ``read_timestamps``: if false, a ``get`` of transactional data outside a transaction does not fetch a timestamp
+      from PD.
+    - ``atomic``: use TiKV's atomic mode for raw data, which ``compare_and_swap`` needs.
+    - ``properties``: further defaults, such as ``{"threadcount": 64}``.
     """
 
     def __init__(
@@ -136,7 +137,7 @@ class Scenario:
 
     @property
     def loads_in_blocks(self) -> bool:
-        """Whether an operation of the load has several records, as it has for the tables of a schema."""
+        """Whether the load writes records in batches, as it does for the tables of a schema."""
         return bool(self.schema_steps) and self._has_tables
 
     @property
@@ -187,11 +188,12 @@ class Scenario:
         choices: Sequence[str] = (),
         subset: bool = False,
     ) -> None:
-        """Declare a parameter, which ``-p NAME=VALUE`` sets. It has the type of its default. Each function with an
-        argument of this name gets its value.
+        """Declare a parameter, which ``-p NAME=VALUE`` sets. The parameter has the type of its default, and is passed
+        to each function that has an argument of this name.
 
-        If the load uses the parameter, runs and checks must have the same value. ``subset`` allows them a lower value.
-        Use it for a parameter that counts parts of the data, such as warehouses."""
+        If the load uses the parameter, runs and checks must use the same value. ``subset`` also allows them a lower
+        value. Use ``subset`` for a parameter that counts parts of the data, such as warehouses.
+        """
         _check_name(name, "a parameter")
         if find_property(name.lower()) is not None:
             raise UsageError(f"{name} is a property of ycsbpy: use it without declaring it, or choose another name")
@@ -213,9 +215,12 @@ class Scenario:
             raise UsageError(str(error)) from None
 
     def derive(self, name: str, function: Callable[..., object]) -> None:
-        """Declare a value that is computed from parameters before the clock starts. Each function with an argument of
-        this name gets it. ``function`` is a plain function or a class, whose arguments are filled by name; it is called
-        several times, and can raise ``UsageError`` to refuse the parameters."""
+        """Declare a value that is computed from parameters before the measurement starts. The value is passed to each
+        function that has an argument of this name.
+
+        ``function`` is a plain function or a class that takes parameters by name. It is called several times, and can
+        raise ``UsageError`` to reject the parameters.
+        """
         _check_name(name, "a derived value")
         if name in ("db", "draw") or name in self._derived or find_property(name.lower()) is not None:
             raise UsageError(f"{name} is already a property or another argument; choose another name")
@@ -261,17 +266,20 @@ class Scenario:
         name: str = "",
         expect: Sequence[str] = (),
     ) -> Callable[..., Any]:
-        """Decorate ``async def NAME(db, draw)``. A run chooses its operations by their ``weight``, which
-        ``-p weight.NAME=N`` changes. It can be a function of parameters that were declared before, such as
+        """Declare an operation of the run by decorating ``async def NAME(db, draw)``.
+
+        ``weight`` is the operation's relative frequency, which ``-p weight.NAME=N`` overrides.
+
+        ``transaction`` runs the function as one transaction, which is retried with the same random values after a
+        conflict. With ``db.sql``, pass an isolation level such as ``"serializable"``, or ``True`` for the server's
+        default. With the key-value API, pass ``"optimistic"``, ``"pessimistic"``, or ``True`` to let
+        ``tikv.pessimistic`` decide.
+
+        ``weight`` and ``transaction`` can be functions of parameters that were declared earlier, such as
         ``lambda writes: 5 if writes else 0``.
 
-        With ``transaction``, the function is one transaction, and is called again with the same draws after a conflict.
-        Write ``"optimistic"``, ``"pessimistic"``, or ``True`` to let ``tikv.pessimistic`` decide. With ``db.sql``,
-        write an isolation level such as ``"serializable"``, or ``True`` for the server's default. Like the weight, it
-        can be a function of parameters.
-
-        ``expect`` names refusals of the server that are no failures, such as ``"duplicate_key"``. They are counted. One
-        that the function does not catch ends the operation, and rolls its transaction back.
+        ``expect`` names server errors that are counted but do not fail the operation, such as ``"duplicate_key"``. If
+        the function does not catch such an error, the operation ends and its transaction is rolled back.
         """
 
         def add(function: Function) -> Function:
@@ -318,11 +326,12 @@ class Scenario:
     def load(
         self, function: Function | None = None, /, *, transaction: Mode = False, count: Count | None = None
     ) -> Callable[..., Any]:
-        """Decorate ``async def NAME(db, draw)``, which writes the record ``draw.number``, with any number of keys. It
-        is called for each number below ``count``, in any order; ``--resume`` may repeat some.
+        """Declare a load step by decorating ``async def NAME(db, draw)``. The function writes the record
+        ``draw.number``, which can have any number of keys.
 
-        ``count`` is a number, or a function such as ``lambda recordcount: recordcount // 10``, whose arguments are
-        filled by name. The default is ``recordcount``. A step begins when those declared before it are complete.
+        The function is called for each number below ``count``, in any order, and ``--resume`` may call it again for
+        some numbers. ``count`` defaults to ``recordcount``. It is a number, or a function that takes parameters by
+        name, such as ``lambda recordcount: recordcount // 10``. A step starts when all earlier steps are complete.
         """
 
         def add(function: Function) -> Function:
@@ -338,13 +347,14 @@ class Scenario:
         return add if function is None else add(function)
 
     def after_load(self, function: Decorated, /) -> Decorated:
-        """Decorate ``async def NAME(db)``, which is called once after the load steps, outside a transaction, to build
-        indexes for example. The load is complete only after it, and ``--resume`` calls it again until it is."""
+        """Finish the load, for example by building indexes. Decorate ``async def NAME(db)``, which is called once after
+        the load steps, outside a transaction. The load is complete only when the function has succeeded; until then,
+        ``--resume`` calls it again."""
         _add_step(self._after_load_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 
     def schema(self, function: Decorated, /) -> Decorated:
-        """Decorate ``async def NAME(db)``, which creates the scenario's ``tables``. A load calls it first."""
+        """Create the scenario's ``tables``. Decorate ``async def NAME(db)``, which a load calls first."""
         _add_step(self.schema_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 
@@ -353,11 +363,12 @@ class Scenario:
     @overload
     def before_run(self, /, *, writes: bool = False) -> Callable[[Decorated], Decorated]: ...
     def before_run(self, function: Function | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
-        """Decorate ``async def NAME(db)``, which reads what the operations need, such as the ids of an application's
-        customers. It is called before the clock starts. Each operation with an argument ``NAME`` gets its result.
+        """Look up what the operations need, such as the ids of customers. Decorate ``async def NAME(db)``, which is
+        called before the measurement starts. Its result is passed to each operation that has an argument ``NAME``.
 
-        With ``writes``, it may change the data, as a reset does. It is then called before those that only read, and
-        once for the whole run, however many workers that has."""
+        With ``writes``, the function may change the data, for example to reset them. It is then called before the
+        read-only functions, and only once per run, regardless of the number of workers.
+        """
 
         def add(function: Function) -> Function:
             step = replace(_make_step(function, ("db",), "", transaction=False), writes=writes)
@@ -369,15 +380,18 @@ class Scenario:
         return add if function is None else add(function)
 
     def before_drop(self, function: Decorated, /) -> Decorated:
-        """Decorate ``async def NAME(db)``, which removes what a drop does not know, such as a role. It is called only
-        when ycsbpy deletes the scenario's data. A statement that a table still blocks is repeated after the tables are
-        gone. One whose object does not exist, or is somebody else's, is skipped."""
+        """Remove objects that ``drop`` does not track, such as a role. Decorate ``async def NAME(db)``, which is called
+        only when ycsbpy deletes the scenario's data.
+
+        If a table still blocks a statement, the statement is retried after the tables are dropped. A statement is
+        skipped if its object does not exist or belongs to someone else.
+        """
         _add_step(self._drop_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 
     def on_connect(self, function: Decorated, /) -> Decorated:
-        """Decorate ``async def NAME(db)``, which sets up a session of an SQL server, as with ``SET``. It is called on
-        each connection of the clients of a load or a run, also on one that replaces a lost one."""
+        """Set up each SQL session, for example with ``SET``. Decorate ``async def NAME(db)``, which is called on every
+        client connection of a load or a run, also after a reconnect."""
         _add_step(self._connect_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 
@@ -386,8 +400,9 @@ class Scenario:
     @overload
     def check(self, /) -> Callable[[Decorated], Decorated]: ...
     def check(self, function: Function | None = None, /) -> Callable[..., Any]:
-        """Decorate ``async def NAME(db)``, which reads the data and asserts what must hold. It may return a line about
-        what it has seen. ``verify data``, ``run --check`` and ``chaos`` call it."""
+        """Declare a consistency check by decorating ``async def NAME(db)``. The function reads the data and asserts
+        their invariants, and may return a line for the result. ``verify data``, ``run --check`` and ``chaos`` run the
+        checks."""
         if function is None:
             return self.check
         _add_step(self.checks, _make_step(function, ("db",), "", transaction=False))
