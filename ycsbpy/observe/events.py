@@ -191,7 +191,7 @@ class Changes:
             name = f"store {store.id} at {store.address}"
             if old is None:
                 events.append(ClusterEvent(now_ns, "store", f"{name} joined", store.id))
-            elif store.has_changed_state(old):
+            elif store._has_changed_state(old):  # noqa: SLF001  ours
                 text = f"PD reports {name} as {store.state} instead of {old.state}"
                 events.append(ClusterEvent(now_ns, "store", text, store.id))
         gone = [store for store_id, store in before.items() if store_id not in now]

@@ -49,22 +49,22 @@ class StoreFacts:
     """Whether this is a TiFlash store. It holds only learners, which do not count as replicas."""
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     """With keys in lower case."""
-    has_sent_heartbeat: bool = field(default=True, compare=False)
+    _has_sent_heartbeat: bool = field(default=True, compare=False, repr=False, kw_only=True)
 
     @property
     def up(self) -> bool:
         """Whether the store is alive and is not being removed."""
         return self.state == "Up"
 
-    def has_changed_state(self, before: StoreFacts) -> bool:
+    def _has_changed_state(self, before: StoreFacts) -> bool:
         """PD reports a new store as Down until its first heartbeat. Coming up is then only a part of joining."""
-        is_first_start = before.state == "Down" and not before.has_sent_heartbeat and self.up
+        is_first_start = before.state == "Down" and not before._has_sent_heartbeat and self.up
         return self.state != before.state and not is_first_start
 
     def to_json(self) -> dict[str, Any]:
         """The fields that appear in reports and on the dashboard."""
         shape = asdict(self)
-        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["has_sent_heartbeat"]
+        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["_has_sent_heartbeat"]
         return shape
 
 
@@ -202,7 +202,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
         heartbeat_age_s=age,
         tiflash=labels.get("engine", "").startswith("tiflash"),
         labels=labels,
-        has_sent_heartbeat=(heartbeat or "") > "1971",  # before that, PD has no time or the time 0
+        _has_sent_heartbeat=(heartbeat or "") > "1971",  # before that, PD has no time or the time 0
     )
 
 

@@ -159,7 +159,7 @@ class Timeline:
             if old is None:
                 self._event(Event(after.at_s, "store", f"store {store.id} joined ({store.address})"))
                 self._joining.add(store.id)
-            elif store.has_changed_state(old):
+            elif store._has_changed_state(old):  # noqa: SLF001  ours
                 self._event(Event(after.at_s, "store", f"store {store.id} is {store.state}"))
         for gone in previous.values():
             self._event(Event(after.at_s, "store", f"store {gone.id} left the cluster"))

@@ -81,7 +81,7 @@ class ScenarioConfig(LoadConfig):
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
         steps = [step for step in (*scenario.steps, *_plain_steps(scenario)) if step not in idle]
-        choices = [*(step.weight_function for step in operations), *(step.transaction_function for step in steps)]
+        choices = [*(step.weight_function for step in operations), *(step._transaction_function for step in steps)]  # noqa: SLF001  ours
         used = scenario._inputs_of([*steps, *filter(None, choices)])  # noqa: SLF001  ours
         of_load = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario)])  # noqa: SLF001  ours
         return {
@@ -235,9 +235,9 @@ def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
     from ycsbpy.scenario.steps import call_plain
 
     chosen = {
-        name: replace(step, transaction=checked_mode(call_plain(step.transaction_function, scenario, config), name))
+        name: replace(step, transaction=checked_mode(call_plain(function, scenario, config), name))
         for name, step in scenario.operations.items()
-        if step.transaction_function is not None
+        if (function := step._transaction_function) is not None  # noqa: SLF001  ours
     }
     if chosen:
         scenario = copy(scenario)

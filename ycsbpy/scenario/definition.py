@@ -67,7 +67,7 @@ class Step:
     """Whether a function of ``before_run`` may write."""
     weight_function: Step | None = None
     """Returns the weight for the parameters of a command. ``weight`` is then the one for their defaults."""
-    transaction_function: Step | None = None
+    _transaction_function: Step | None = None
     """Returns ``transaction`` for the parameters of a command."""
 
 
@@ -133,7 +133,7 @@ class Scenario:
     def has_transactions(self) -> bool:
         """Whether the scenario is written for transactional data."""
         steps = (*self.load_steps, *self.operations.values())
-        return self._transactions or any(step.transaction or step.transaction_function for step in steps)
+        return self._transactions or any(step.transaction or step._transaction_function for step in steps)  # noqa: SLF001  ours
 
     @property
     def loads_in_blocks(self) -> bool:
@@ -308,7 +308,7 @@ class Scenario:
             return replace(step, transaction=checked_mode(transaction, step.name))
         function = _plain_step(f"the transaction of {step.name}", transaction)
         usual = checked_mode(self._call_with_defaults(function), step.name)
-        return replace(step, transaction=usual, transaction_function=function)
+        return replace(step, transaction=usual, _transaction_function=function)
 
     def _call_with_defaults(self, function: Step) -> object:
         defaults = {}
