@@ -32,7 +32,7 @@ def test_a_run_is_saved_as_a_document_or_as_a_page(tmp_path: Path) -> None:
     assert ycsbpy.read_document(str(document)).phases[0].accounting == summary.accounting
     run(save=str(page))
     text = page.read_text()
-    assert "All 500 operations were answered" in text
+    assert "All 500 operations got a response" in text
     assert "<dt>Command</dt>" not in text  # it would show the arguments of this program
 
 

@@ -153,7 +153,7 @@ def test_a_page_does_not_replace_its_document(tmp_path: Path) -> None:
     document = report.read_text()
     result = invoke("report", str(report))
     assert (result.exit_code, report.read_text()) == (2, document)
-    assert "this would replace the document; write another name" in result.stderr
+    assert "this would replace the JSON report; write another name" in result.stderr
 
 
 def test_python_m_ycsbpy_is_the_same_command() -> None:

@@ -69,7 +69,7 @@ def test_help_is_a_command_too(command):
 
 def test_the_files_of_a_result():
     done = CliRunner().invoke(app, "load memory -P workloada --report run.pdf --json run.json")
-    assert done.stderr.startswith("warning: --report run.pdf: this file gets a web page")
+    assert done.stderr.startswith("warning: --report run.pdf: this file gets an HTML report")
     assert done.stderr.endswith("\nwrote run.pdf and run.json\n")
     assert "is a web page" in last_line("compare run.pdf run.json")
     Path("printed").write_text(done.stdout)

@@ -163,7 +163,7 @@ def test_failures_are_one_line(
 
 
 def test_an_invalid_answer_of_a_driver_is_reported() -> None:
-    with pytest.raises(DriverError, match="answered 9"):
+    with pytest.raises(DriverError, match="returned 9"):
         Shell(Answering(Result(9)), "usertable", FIELDS).do("read a")  # type: ignore[arg-type]
 
 

@@ -108,15 +108,15 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     assert Capacity.from_json(json.loads(json.dumps(capacity.to_json()))) == capacity
     lines = capacity_lines(capacity)
     assert max(map(len, lines)) <= 80
-    assert "operations a second meet READ.p99 < 100ms" in lines[0]
+    assert "operations per second meet READ.p99 < 100ms" in lines[0]
 
 
 @pytest.mark.parametrize(
     ("missed", "reason"),
     [
-        (82, "88.0 a second met the objectives for 10 s, but is not reliable: the lower rate 82.0 missed them."),
-        (88, "88.0 a second met the objectives for 10 s, but missed them in another step."),
-        (95, "88.0 a second met the objectives for 10 s, which is too short to rely on so near the limit."),
+        (82, "88.0 per second met the SLOs for 10 s, but is not reliable: the lower rate 82.0 missed them."),
+        (88, "88.0 per second met the SLOs for 10 s, but missed them in another step."),
+        (95, "88.0 per second met the SLOs for 10 s, which is too short to rely on so near the limit."),
     ],
 )
 def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reason: str) -> None:
@@ -124,7 +124,7 @@ def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reas
     points = tuple(CapacityPoint(rate, 10, met, 0.0, {50.0: 1000, 99.0: 2000}) for rate, met in rates)
     capacity = Capacity(77, 70, 90, Limit.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "TOTAL", points, held=True)
     assert reason in " ".join(line.strip() for line in capacity_lines(capacity))
-    assert "met the objectives for" not in " ".join(capacity_lines(replace(capacity, rate=88)))
+    assert "met the SLOs for" not in " ".join(capacity_lines(replace(capacity, rate=88)))
 
 
 def test_the_run_of_the_result_has_the_figures_that_were_judged() -> None:
@@ -182,7 +182,7 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
     assert len(too_fast) == 2
     assert (found.capacity.limit, found.capacity.high) == (Limit.CLIENT, None)
     assert all(point.met for point in found.capacity.points)
-    assert answer(found.capacity)[0] == "At least 40.0 operations a second meet p99 < 100ms."
+    assert answer(found.capacity)[0] == "At least 40.0 operations per second meet p99 < 100ms."
     assert [problem.title for problem in found.problems] == ["This client is the limit"]
 
 
@@ -208,7 +208,7 @@ def test_all_operations_fail() -> None:
     assert [str(problem) for problem in found.problems] == [
         (
             "Operations failed: none succeeded in 2 s; the most frequent error: write_conflict "
-            "(on TiKV, txn.retries says how often such a transaction is repeated)"
+            "(on TiKV, txn.retries says how often such a transaction is retried)"
         )
     ]
     assert found.problems[0].exit_code == 1
@@ -233,7 +233,7 @@ def test_only_a_rate_that_was_held_is_said_to_meet_the_objectives() -> None:
     assert found.capacity is not None
     assert "About" not in answer(found.capacity)[0]
     sentence, interval = answer(replace(found.capacity, held=False))
-    assert re.fullmatch("About [0-9.]+ operations a second may meet p99 < 100ms.", sentence)
+    assert re.fullmatch("About [0-9.]+ operations per second may meet p99 < 100ms.", sentence)
     assert "95 % sure" in interval
 
 
@@ -252,7 +252,7 @@ def test_an_interruption_before_the_limit_was_narrowed_down() -> None:
     capacity = replace(found.capacity, limit=Limit.INTERRUPT, held=False)
     assert answer(replace(capacity, rate=0, low=0, high=100)) == ["No tested rate met p99 < 100ms."]
     sentence, interval = answer(replace(capacity, rate=10, low=10, high=100))
-    assert sentence == "10.0 operations a second meet p99 < 100ms."
+    assert sentence == "10.0 operations per second meet p99 < 100ms."
     assert interval.startswith("The limit is between 10.0 and 100; ")
 
 

@@ -118,7 +118,7 @@ def test_the_metrics_tell_the_queue_of_merged_gets():
 def test_the_terminal_ends_with_the_cause():
     why = " ".join(as_text(Result(phase("slow-sync"))).partition("  Why ")[2].split())
     assert why.startswith("UPDATE takes 40 ms on average: 39 ms in the stores.")
-    assert "CPU is not the limit (0.8 of 2 cores)" in why
+    assert "CPU is not the bottleneck (0.8 of 2 cores)" in why
     assert "Slow disks: syncing the Raft log takes 21 ms on all 3 stores" in why
 
 

@@ -69,7 +69,7 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     slower = document_of(explained(paced(8)))
     document, _ = Baseline((NamedDocument("old", document_of(paced(2))),)).compare(slower)
     assert document.phases[0].findings == ()
-    assert document.warnings == ("Target missed: 250 of 500 a second; the baseline was faster without more clients",)
+    assert document.warnings == ("Target missed: 250 of 500 per second; the baseline was faster without more clients",)
     assert Baseline((NamedDocument("old", slower),)).compare(slower)[0].phases == slower.phases
 
 
@@ -79,8 +79,8 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
         (Cause.FEW_CLIENTS, "the clients are too few: …. Try --threads 9", "see the warning about the clients above"),
         (
             Cause.CLUSTER,
-            "the cluster was the limit",
-            "the cluster was the limit; this replaces the warning about the clients above",
+            "the cluster was the bottleneck",
+            "the cluster was the bottleneck; this replaces the warning about the clients above",
         ),
     ],
 )
@@ -98,7 +98,7 @@ def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, rea
     )
     assert capsys.readouterr().err.splitlines() == [
         "warning: Too few clients: need 8",
-        f"warning: Target missed: 1 of 2 a second; {last}",
+        f"warning: Target missed: 1 of 2 per second; {last}",
     ]
 
 

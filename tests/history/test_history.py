@@ -142,7 +142,7 @@ def test_a_run_records_its_history(tmp_path: Path) -> None:
     assert len(file.read_text().splitlines()) == 2001  # the last one says that the history is complete
     result = CliRunner().invoke(app, ["verify", "history", str(file)])
     assert result.exit_code == 0, result.output
-    assert "all 2,000 answers about 5 records\n" in result.stdout
+    assert "all 2,000 responses for 5 records\n" in result.stdout
 
     lines = file.read_text().splitlines(keepends=True)
     reads = [number for number, line in enumerate(lines) if '"read"' in line]
@@ -165,7 +165,7 @@ def test_the_history_of_a_killed_run_lacks_writes_that_were_read(tmp_path: Path)
     known = [call("read", "initial", 0), call("write", "a", 10), call("read", "a", 20)]
     result = verified(*known, call("read", "not recorded", 30))
     assert result.exit_code == 0, result.output
-    assert "all 2 answers about 1 record; the run did not end normally" in result.stdout
+    assert "all 2 responses for 1 record; the run did not end normally" in result.stdout
     assert verified(*known, call("write", "b", 30), call("read", "a", 40)).exit_code == 3
 
 

@@ -157,9 +157,7 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
     assert summary.stopped_by == "a missed objective"
     assert summary.seconds == pytest.approx(9, abs=0.1)
     assert [problem.exit_code for problem in summary.problems] == [5, 5, 5]
-    reason = (
-        "an objective was missed for 3 s (--slo-abort); in the end, READ.p99 was 20 ms, 100% above the limit of 10ms"
-    )
+    reason = "an SLO was missed for 3 s (--slo-abort); in the end, READ.p99 was 20 ms, 100% above the limit of 10ms"
     assert reason in [problem.text for problem in summary.problems]
     assert [progress.objectives[0].met for progress in seen[:7]] == [True, True, False, False, True, True, False]
 

@@ -11,8 +11,8 @@ from ycsbpy.measure.problems import Cause, Kind, Problem, has_problem, make_prob
 
 @pytest.mark.parametrize("kind", Kind)
 def test_a_stored_title_gives_the_kind(kind):
-    problem = make_problem(kind, "text")
-    assert made_of(Problem, {"title": problem.title, "text": "text"}) == problem
+    title = kind.replace("_", " ").capitalize().replace("python", "Python")  # of the releases that stored no kind
+    assert made_of(Problem, {"title": title, "text": "text"}) == replace(make_problem(kind, "text"), title=title)
 
 
 def test_each_kind_has_its_own_title_and_a_sentence_of_meaning():

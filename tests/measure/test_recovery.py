@@ -68,7 +68,7 @@ def test_a_store_that_does_not_answer_for_a_while() -> None:
         replicas_ns=round(6.5 * SECOND),
     )
     assert recovery.text == (
-        "first error after 4.5 s; the rate was back to 95 % after 4.5 s; worst second 0 ops/s instead of 100; "
+        "first error after 4.5 s; the throughput was back to 95 % after 4.5 s; worst second 0 ops/s instead of 100; "
         "no operation failed; all replicas complete after 6.5 s"
     )
 
@@ -85,7 +85,7 @@ def test_failures_count_from_their_window() -> None:
     assert recovery is not None
     assert (recovery.first_error_ns, recovery.failed, recovery.unknown) == (2 * SECOND, 5, 1)
     assert (recovery.back_ns, recovery.worst_rate) == (None, 20)
-    assert "the rate did not come back to 95 %" in recovery.text
+    assert "the throughput did not come back to 95 %" in recovery.text
 
 
 @pytest.mark.parametrize("later", [100, 10])

@@ -75,7 +75,7 @@ def test_a_slower_run_is_called_slower(folder: Path) -> None:
     code, text = compare(folder, "old", "slow", "--fail-on", "p50 +10%")
     assert code == 5
     assert text.startswith("slow.json: slower (rate -23%, READ.p50 +30%")
-    assert "Got slower: READ.p50 +30% (--fail-on 'p50 +10%')" in text
+    assert "Regression: READ.p50 +30% (--fail-on 'p50 +10%')" in text
 
 
 @pytest.mark.parametrize("old", [["old"], ["old", "same"], ["old", "same", "slow"], ["short"]])
@@ -148,7 +148,7 @@ def test_a_baseline_without_seconds_shows_large_changes(folder: Path) -> None:
 
 def test_a_condition_for_a_percentile_with_a_decimal_point(folder: Path) -> None:
     code, text = compare(folder, "old", "bad", "--fail-on", "p99.5 +10%")
-    assert (code, "Got slower: READ.p99.5 +40" in text) == (5, True)
+    assert (code, "Regression: READ.p99.5 +40" in text) == (5, True)
 
 
 def test_records_that_are_not_found_do_not_lower_the_rate() -> None:
@@ -167,9 +167,9 @@ def test_rates_are_those_of_records() -> None:
 def test_a_run_that_does_not_keep_up_with_the_target_is_slower(folder: Path) -> None:
     code, text = compare(folder, "kept", "missed", "--fail-on", "p99 +500%")
     assert code == 5
-    assert text.startswith("Got slower: missed.json did not keep up with the target (59 of 70 a second)\n")
+    assert text.startswith("Regression: missed.json did not keep up with the target (59 of 70 per second)\n")
     assert "missed.json: slower (rate -16%" in text
-    assert "latencies are without waiting times, because missed.json" in text
+    assert "latencies are not corrected for coordinated omission, because missed.json" in text
     assert compare(folder, "kept", "missed")[0] == 0
     assert compare(folder, "missed", "kept", "--fail-on", "p99 +5%")[0] == 0
 
@@ -184,7 +184,7 @@ def test_a_baseline_finds_a_run_that_does_not_keep_up(folder: Path) -> None:
     baseline = Baseline.read(str(folder / "kept.json"), ["p99 +5%"])
     document, lines = baseline.compare(run(40, 1.3, 7, target=70))
     assert document.exit_code == 5
-    assert lines[0] == "Got slower: this run did not keep up with the target (59 of 70 a second)"
+    assert lines[0] == "Regression: this run did not keep up with the target (59 of 70 per second)"
     assert baseline.compare(run(40, 1.0, 7, target=70))[0].exit_code == 0
 
 
@@ -242,6 +242,7 @@ def test_an_earlier_comparison_does_not_count_against_a_run(folder: Path, tmp_pa
     code, text = compare(folder, "old", str(tmp_path / "judged.json"), "--fail-on", "rate -50%")
     assert code == 0
     assert "Got slower" not in text
+    assert "Regression" not in text
 
 
 def test_an_inconclusive_gate_says_what_is_needed(folder: Path) -> None:
@@ -269,7 +270,7 @@ def test_short_runs_prove_little(folder: Path) -> None:
     [
         (["old"], "name two files"),
         (["old", "same", "--fail-inconclusive"], "needs a condition"),
-        (["old", "same", "--json", "same"], "would replace the document"),
+        (["old", "same", "--json", "same"], "would replace the JSON report"),
         (["old", "nowhere.json"], "nowhere.json: cannot be read"),
         (["old", "same", "--fail-on", "p99 5%"], '"p99 5%" is not a condition'),
         (["old", "same", "--fail-on", "SCAN.p99 +5%"], "the runs have only rate, READ.p50"),

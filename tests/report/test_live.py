@@ -57,7 +57,7 @@ def test_stores_are_shown_with_the_slowest_first() -> None:
     window = Window(0, SECOND, {}, stores)
     lost = LostStore(5, "10.0.0.5:20160", 0, 7)
     line = stores_line(replace(progress(), window=window, lost_stores=(lost,)))
-    assert line == "store 5: no answer   store 4: 10/s p99 20 ms 3 repeated or failed   store 1: 1,340/s p99 1.2 ms"
+    assert line == "store 5: no response   store 4: 10/s p99 20 ms 3 retried or failed   store 1: 1,340/s p99 1.2 ms"
     assert stores_line(progress()) == ""
 
 

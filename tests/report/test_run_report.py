@@ -70,7 +70,7 @@ def test_warnings_and_objectives_follow(document: Document) -> None:
 def test_dropped_operations_were_not_answered(document: Document) -> None:
     calm = replace(document.phases[0], accounting=Accounting(100, ok=100))
     behind = replace(calm, accounting=Accounting(1000, ok=100, dropped=900))
-    answered = "All 100 operations were answered"
+    answered = "All 100 operations got a response"
     assert answered in run_report(replace(document, phases=(calm,)))
     assert answered not in run_report(replace(document, phases=(behind,)))
 
@@ -114,7 +114,7 @@ def test_nothing_is_fetched(document: Document) -> None:
 
 def test_a_search_for_the_capacity_begins_with_its_answer(document: Document) -> None:
     html = run_report(replace(document, command="capacity", capacity=reportkit.capacity()))
-    assert heading(html) == "15,400 operations a second meet READ.p99 &lt; 5ms"
+    assert heading(html) == "15,400 operations per second meet READ.p99 &lt; 5ms"
     found = re.search(r'<figure class="chart" id="capacity".*?</figure>', html)
     assert found is not None
     data = data_of(found[0])

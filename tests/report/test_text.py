@@ -101,7 +101,7 @@ def test_service_and_response_time_have_their_own_lines() -> None:
     as_go_ycsb = summary_table(paced, Latency.BOTH, OutputSettings(as_go_ycsb=True))
     assert [line.split()[0] for line in as_go_ycsb] == ["READ", "TOTAL"]
     assert dict(details(paced))["Latency"] == (
-        "from the time at which an operation was due, at 100 a second; from sending it: p50 100 µs, p99 100 µs"
+        "from the time at which an operation was due, at 100 per second; from sending it: p50 100 µs, p99 100 µs"
     )
 
 
@@ -147,10 +147,13 @@ def test_details_tell_how_operations_ended() -> None:
         ("Errors", "2 x READ failed: timeout (after 2 s)"),
         ("Errors", "1 x UPDATE with an unknown outcome: reset"),
         ("Wrong data", "1 read returned wrong data, first: user1: field field0 is b'x', should be b'y'"),
-        ("Latency", "from sending an operation to its answer"),
-        ("Requests", "14, some repeated after 2 x not_leader, 1 x epoch_not_match, 1 x server_is_busy"),
+        ("Latency", "from sending an operation to its response"),
+        ("Requests", "14, some retried after 2 x not_leader, 1 x epoch_not_match, 1 x server_is_busy"),
         (
             "Client",
-            "75% busy, waits for a core 20% of the time, which limited the rate, 5.0 µs of CPU time per operation",
+            (
+                "75% busy, waits for a core 20% of the time, which limited the throughput, "
+                "5.0 µs of CPU time per operation"
+            ),
         ),
     ]

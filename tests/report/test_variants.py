@@ -252,7 +252,8 @@ def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
     )
     assert [str(problem) for problem in found.problems] == [
         (
-            "Unequal writes: a write is acknowledged after a sync, on 2 of 3 replicas (database=pg); before a sync, on "
+            "Unequal durability: a write is acknowledged after a sync, on 2 of 3 replicas (database=pg); "
+            "before a sync, on "
             "one server (database=redis); it is not known when (database=mysql)"
         ),
         "Unequal servers: they differ in cache (1 GiB, 2 GiB)",

@@ -162,7 +162,8 @@ def test_a_missed_target_says_how_many_clients_are_needed() -> None:
     (problem,) = summary.problems
     assert (problem.title, problem.exit_code) == ("Target missed", 0)
     assert problem.text == (
-        "1,000 of 5,000 a second; the clients are too few: 2 clients at 2.0 ms an operation can reach 1,000 a second. "
+        "1,000 of 5,000 per second; the clients are too few: "
+        "2 clients at 2.0 ms per operation can reach 1,000 per second. "
         "Try --threads 22"
     )
 
@@ -176,7 +177,7 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
     load = replace(blocks, target=10_000, batch=190, short_batch=500 * 180, records_by_kind=steps, problems=())
     problems = problems_of(plan, load)
     assert [problem.cause for problem in problems] == causes
-    assert all("a block of 100 can reach 6,667" in problem.text for problem in problems)
+    assert all("per batch of 100 can reach 6,667" in problem.text for problem in problems)
 
 
 def with_loaded_records(summary, records_by_kind):
@@ -221,7 +222,7 @@ def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slowe
 
 
 def test_the_reach_of_clients_with_batches_names_their_size() -> None:
-    assert _reach(2, 2 * MS, batch=10) == "2 clients at 2.0 ms a batch of 10 can reach 10,000 a second"
+    assert _reach(2, 2 * MS, batch=10) == "2 clients at 2.0 ms per batch of 10 can reach 10,000 per second"
 
 
 @pytest.mark.parametrize("clients", [3, 8, 64])
@@ -259,13 +260,16 @@ def test_too_few_clients_are_reported_after_two_seconds() -> None:
     plan = PhasePlan(Phase.RUN, 1000, clients=4, seconds=3, stages=parse_stages(["60s:6000"]))
     go(clock, plan, taking(clock, 2 * MS), observer=told)
     assert told.lines == [
-        "Too few clients: 4 clients at 2.0 ms an operation can reach 2,000 a second; 6,000 a second need 25 (--threads)"
+        (
+            "Too few clients: 4 clients at 2.0 ms per operation can reach 2,000 per second; "
+            "6,000 per second need 25 (--threads)"
+        )
     ]
     told.lines.clear()
     go(clock, PhasePlan(Phase.RUN, 3000, clients=4, target=1000), taking(clock, 2 * MS), observer=told)
     assert told.lines == []
     go(clock, PhasePlan(Phase.RUN, 3000, clients=4, target=1000, arrival_seed=1), taking(clock, 2 * MS), observer=told)
-    assert "random arrivals; 1,000 a second need 9" in told.lines[0]
+    assert "random arrivals; 1,000 per second need 9" in told.lines[0]
 
 
 def test_a_cluster_that_becomes_slower_is_the_limit() -> None:
@@ -277,7 +281,7 @@ def test_a_cluster_that_becomes_slower_is_the_limit() -> None:
         return OK
 
     summary = go(clock, PhasePlan(Phase.RUN, None, clients=4, target=1000, seconds=20), answer)
-    assert "the cluster was the limit" in summary.problems[0].text
+    assert "the cluster was the bottleneck" in summary.problems[0].text
 
 
 @pytest.mark.parametrize("usual_ms", [1, 25])
@@ -293,7 +297,7 @@ def test_a_target_that_is_missed_because_the_cluster_stands_still(usual_ms: int)
 
     summary = go(clock, PhasePlan(Phase.RUN, None, clients=16, target=1000, seconds=5), answer)
     assert summary.accounting.dropped > 2000
-    assert "the cluster was the limit" in summary.problems[0].text
+    assert "the cluster was the bottleneck" in summary.problems[0].text
 
 
 def test_a_stall_in_the_middle_is_not_taken_for_a_slow_end() -> None:

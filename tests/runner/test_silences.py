@@ -44,7 +44,9 @@ def frozen(begin_s, end_s, limit_s=10, plan=PLAN):
 )
 def test_a_silence_is_named_and_no_clients_are_advised(times, text):
     summary = frozen(*times)
-    assert [problem.text.endswith(f"operations got no answer {text}") for problem in summary.problems].count(True) == 1
+    assert [problem.text.endswith(f"operations got no response {text}") for problem in summary.problems].count(
+        True
+    ) == 1
     assert not any(advice in str(summary.problems) for advice in ("queue", "--threads"))
     assert too_few_clients(summary) is None
 
@@ -52,14 +54,14 @@ def test_a_silence_is_named_and_no_clients_are_advised(times, text):
 def test_each_silence_is_counted_without_a_target_too():
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
     assert list(map(str, summary.problems)) == [
-        "No answers: operations got no answer about 3 s after the start, for at least 3 s"
+        "No responses: operations got no response about 3 s after the start, for at least 3 s"
     ]
     assert no_answers(replace(summary, windows=[*summary.windows] * 2)).text.endswith(
         "1 more time, last after about 3 s"
     )
 
 
-STOPPED, ALIVE, UNKNOWN = "the server stopped answering", "answered other questions meanwhile", ""
+STOPPED, ALIVE, UNKNOWN = "the server stopped responding", "responded to other requests meanwhile", ""
 
 
 @pytest.mark.parametrize(
@@ -98,10 +100,10 @@ def test_no_lock_is_suspected_if_another_server_has_taken_over():
 @pytest.mark.parametrize(
     ("silent", "verdict"),
     [
-        (("b:2",), "; b:2 stopped answering, while 2 other servers answered"),
-        (("a:1", "b:2"), "; a:1, b:2 stopped answering, while 1 other server answered"),
+        (("b:2",), "; b:2 stopped responding, while 2 other servers responded"),
+        (("a:1", "b:2"), "; a:1, b:2 stopped responding, while 1 other server responded"),
         (("a:1", "b:2", "c:3"), STOPPED),
-        ((), "at least one of the 3 servers stopped answering"),
+        ((), "at least one of the 3 servers stopped responding"),
     ],
 )
 @pytest.mark.long

@@ -66,7 +66,7 @@ def test_blind_updates_are_printed_as_inserts() -> None:
 
 def test_scenarios_have_no_trace() -> None:
     result = CliRunner().invoke(app, ["trace", "sessions"])
-    assert (result.exit_code, "depend on their answers" in result.stderr) == (2, True)
+    assert (result.exit_code, "depend on the database's responses" in result.stderr) == (2, True)
 
 
 def test_a_trace_is_run(tmp_path: Path) -> None:

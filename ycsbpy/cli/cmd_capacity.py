@@ -27,7 +27,7 @@ _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard
 @workers_option
 @click.option("--minutes", type=TimeRange(0.5, 600, unit=60), default=3.0, show_default=True, metavar="N",
               help="How long the search may take. Clusters that are slow or stall need more time.")  # fmt: skip
-@click.option("--max-rate", type=float, metavar="OPS", help="Try no higher rate than this. [default: no limit]")
+@click.option("--max-rate", type=float, metavar="OPS", help="Highest target rate to try. [default: no limit]")
 @gate_options
 def capacity(
     arguments: BenchArguments,
@@ -37,7 +37,7 @@ def capacity(
     baseline: Baseline | None,
     junit_file: str,
 ) -> None:
-    """Find the highest rate at which the cluster meets your objectives.
+    """Find the highest throughput at which the database meets your SLOs.
 
     The records must be loaded. Ctrl-C ends the search with the best result so far.
 
@@ -54,5 +54,5 @@ without_options(capacity, *_ONLY_FOR_RUNS)
 set_help(
     capacity,
     threads="Concurrent clients at the start, if more than 64. Higher rates get more.",
-    arrivals="Start operations at random (poisson) or at equal distances (uniform). [default: poisson]",
+    arrivals="Start operations at random (poisson) or at fixed intervals (uniform). [default: poisson]",
 )

@@ -54,13 +54,13 @@ class Ceiling:
               shell_complete=complete_words.properties)  # fmt: skip
 @click.option("--seconds", type=TimeRange(0.1, 3600), default=2.0, show_default=True,
               help="Duration of each measurement.")  # fmt: skip
-@click.option("--json", "as_json", is_flag=True, help="Print the figures as JSON.")
+@click.option("--json", "as_json", is_flag=True, help="Print the results as JSON.")
 def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float, as_json: bool) -> None:
     """Show how many operations per second this machine can generate for a workload.
 
-    The first figure is for generating the operations without sending them. The others are for the native driver and a
-    server that stores nothing and answers at once. This server runs on the same machine and needs one core. If the
-    throughput of a run comes close to these figures, it is limited by the client, not by the cluster.
+    The first result is for generating the operations without sending them. The others are for the native driver and a
+    server that stores nothing and responds at once. This server runs on the same machine and needs one core. If the
+    throughput of a run comes close to these results, it is limited by the client, not by the cluster.
 
     \b
     ycsbpy ceiling
@@ -87,7 +87,7 @@ def _drawing(config: Config, seconds: float) -> Ceiling:
         source.digest(domain, drawn, DRAWN, row=True)
         drawn += DRAWN
     cpu_ns = (thread_time_ns() - start) / drawn
-    return Ceiling("drawing operations", 1, 1e9 / cpu_ns, cpu_ns)
+    return Ceiling("generating operations", 1, 1e9 / cpu_ns, cpu_ns)
 
 
 def _against(

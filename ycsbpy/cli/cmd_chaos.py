@@ -28,7 +28,7 @@ POSITIVE = click.IntRange(1)
 @click.argument("scenario", type=FILE, required=False)
 @click.option("-p", "--prop", "given", multiple=True, metavar="NAME=VALUE", help="Set a property of the scenario.")
 @playground_options
-@click.option("--seconds", type=TimeRange(5), default=60.0, show_default=True, help="Length of the run.")
+@click.option("--seconds", type=TimeRange(5), default=60.0, show_default=True, help="Duration of the run.")
 @click.option("--records", type=POSITIVE, metavar="N", help="Records of the table. [default: 1000, or the scenario's]")
 @click.option("--threads", type=POSITIVE, default=16, show_default=True, metavar="N", help="Clients of each workload.")
 @click.option(
@@ -43,10 +43,10 @@ def chaos(
     json_file: str | None, html_file: str | None, scenario: str | None, given: tuple[str, ...], **flags: Any,
 ) -> None:  # fmt: skip
     """Run two workloads on a new playground while stores are paused and killed, connections are cut, leaders move and
-    Regions split. Then check the data, the answers and the replicas.
+    Regions split. Then check the data, the responses and the replicas.
 
     The first workload logs its acknowledged writes, and none of them may be lost. The second one records every call
-    for ten records, and one order of the calls must explain all answers. At the end, all Regions must be replicated.
+    for ten records, and one order of the calls must explain all responses. At the end, all Regions must be replicated.
 
     With --transactions, each operation is a transaction, and a third workload transfers money between accounts. Their
     total must not change. A SCENARIO runs instead of these workloads, and its own checks must hold.
@@ -57,7 +57,7 @@ def chaos(
     ycsbpy chaos shop.py                  your own operations and checks
     ycsbpy chaos --backend binaries       with the real programs
 
-    The exit code is 3 if data were lost or answers contradict each other, and 4 if the cluster does not recover.
+    The exit code is 3 if data were lost or responses contradict each other, and 4 if the cluster does not recover.
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     check_files(

@@ -44,13 +44,15 @@ def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
 @click.option("--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE)
 @click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
 @fail_on_option
-@click.option("--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a change is not excluded.")
+@click.option(
+    "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
+)
 @click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
 @click.option("--json", "json_file", metavar="FILE", type=FILE, help="Write the result as JSON.")
-@click.option("--junit", "junit_file", metavar="FILE", type=FILE, help="Write the result as JUnit's XML, for CI.")
+@click.option("--junit", "junit_file", metavar="FILE", type=FILE, help="Write the result as JUnit XML, for CI.")
 @report_option
 def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
-    """Say whether new runs are faster or slower than old ones.
+    """Compare new runs with old ones to detect regressions and improvements.
 
     The files are written by run --json or capacity --json. Runs of the same build differ too, so compare several runs
     of each build, and alternate between them.

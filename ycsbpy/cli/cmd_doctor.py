@@ -40,7 +40,7 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
 
     The exit code is 0 if everything necessary works: ycsbpy, a driver for TiKV, writable folders, your settings file,
     and the cluster that load and run would use, if there is one. Otherwise it is that of the first problem, for example
-    4 if PD does not answer.
+    4 if PD does not respond.
     """
     endpoints = given_endpoints(pd) if pd is not None else ()
     checks = _all_checks(ctx, endpoints, tls)

@@ -19,10 +19,10 @@ __all__ = ["drop"]
 @click.option("-y", "--yes", is_flag=True, help="Do not ask. Needed without a terminal.")
 @click.option("--all-keys", is_flag=True, help="Delete every key that begins with the table's name and a colon.")
 def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
-    """Delete one table, with its description and the progress of its load.
+    """Delete one table, with its manifest and the checkpoints of its load.
 
     Keys that only begin like those of the table stay, such as those of a table a:b beside the table a. This command
-    never starts a cluster. If it is interrupted, repeat it.
+    never starts a cluster. If it is interrupted, run it again.
 
     \b
     ycsbpy drop --pd 10.0.1.5:2379

@@ -53,7 +53,7 @@ _SHOWN_SPLITS = 3
 def explain_command(arguments: BenchArguments) -> None:
     """Show what a load and a run would do: records, sizes, Regions, the mix of operations and the skew of the keys.
 
-    Nothing is sent to a cluster. The figures are based on the first 10,000 operations of a run with the same seed.
+    Nothing is sent to a cluster. The estimates are based on the first 10,000 operations of a run with the same seed.
 
     \b
     ycsbpy explain -P workloada
@@ -63,7 +63,7 @@ def explain_command(arguments: BenchArguments) -> None:
 
 
 without_options(explain_command, *MEASURING, "arrivals")
-set_help(explain_command, json_file="Write these figures and all split keys as JSON.")
+set_help(explain_command, json_file="Write these estimates and all split keys as JSON.")
 
 
 def dry_run(
@@ -121,7 +121,7 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     ]
     run = jobs.get("run")
     if isinstance(run, Job) and run.config.is_example("recordcount"):
-        lines.append("note     a run uses all loaded records; -p recordcount=N shows its figures for N")
+        lines.append("note     a run uses all loaded records; -p recordcount=N shows the estimates for N")
     echo.show("\n".join(lines))
     if arguments.json_file:
         text = json.dumps({**plan.to_json(), "boundaries": splits}, indent=1)

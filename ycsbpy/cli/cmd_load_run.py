@@ -34,8 +34,8 @@ def gate_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option("--baseline", multiple=True, metavar="FILE", type=FILE,
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
     @fail_on_option
-    @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a change of --fail-on cannot be excluded.")
-    @click.option("--junit", metavar="FILE", type=FILE, help="Write objectives and problems as JUnit XML.")
+    @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a --fail-on regression cannot be ruled out.")
+    @click.option("--junit", metavar="FILE", type=FILE, help="Write SLO results and problems as JUnit XML.")
     @wraps(command)
     def wrapped(
         *arguments: Any,

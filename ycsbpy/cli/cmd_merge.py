@@ -30,7 +30,7 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     from ycsbpy.report.document import other_warnings, write_document
     from ycsbpy.report.screen import Result, notices, show
 
-    check_files(named("the document", *files), named("the merged report", output))
+    check_files(named("the JSON report", *files), named("the merged report", output))
     document = merge_files(files)
     if output:
         write_document(document, output)

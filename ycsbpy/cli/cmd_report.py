@@ -19,12 +19,12 @@ __all__ = ["report"]
     "--output",
     metavar="FILE",
     type=FILE,
-    callback=partial(warn_of_ending, "a web page"),
-    help="The HTML file. [default: the name of the document, with .html; for several, report.html]",
+    callback=partial(warn_of_ending, "an HTML report"),
+    help="The HTML file. [default: the name of the JSON report, with .html; for several, report.html]",
 )
-@click.option("--csv", "csv_file", metavar="FILE", type=FILE, help="Also write the figures as CSV.")
+@click.option("--csv", "csv_file", metavar="FILE", type=FILE, help="Also write the results as CSV.")
 def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> None:
-    """Make an HTML page from the documents that --json has written. The page is a single file and works offline.
+    """Make an HTML report from the JSON reports of --json. The result is a single file that works offline.
 
     Several runs are grouped by their settings; runs of one configuration become a trend over their dates. After
     kill -9, this recovers a run up to its last minute.

@@ -85,7 +85,7 @@ class _Printer(Silent):
     type=TimeRange(0.1, 86_400),
     default=600,
     metavar="TIME",
-    help="Time limit for that command. [default: 10m]",
+    help="Timeout of the --before command. [default: 10m]",
 )
 @click.option(
     "--reload",
@@ -94,7 +94,7 @@ class _Printer(Silent):
     metavar="WHEN",
     help="Load a new table after inserts or deletes (changed), always, or never. [default: changed]",
 )
-@click.option("--capacity", is_flag=True, help="Search the highest rate that meets --slo, instead of each run.")
+@click.option("--capacity", is_flag=True, help="For each variant, find the highest throughput that meets --slo.")
 @click.option(
     "--minutes",
     type=TimeRange(0.5, 600, unit=60),
@@ -102,7 +102,9 @@ class _Printer(Silent):
     metavar="N",
     help="How long each search may take. [default: 3]",
 )
-@click.option("--max-rate", type=float, metavar="OPS", help="Searches try no higher rate. [default: no limit]")
+@click.option(
+    "--max-rate", type=float, metavar="OPS", help="Highest target rate that --capacity tries. [default: no limit]"
+)
 @workers_option
 @bench_options
 @warmup_option
@@ -110,9 +112,10 @@ class _Printer(Silent):
 def sweep(
     arguments: BenchArguments, vary: tuple[str, ...], suite: bool, out: str | None, dry_run: bool, **options: Any
 ) -> None:
-    """Run each combination of some values, and compare the results.
+    """Run each combination of settings, and compare the results.
 
-    Tables are loaded when needed. The folder gets a report for each run, a CSV file and a page. After an interruption,
+    Tables are loaded when needed. The folder gets each run's JSON report, a CSV file and an HTML report.
+    After an interruption,
     the same command continues.
 
     \b

@@ -55,7 +55,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     """
     job = Job.of("load" if phase == "load" else "run", arguments.database, arguments.config())
     if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):
-        raise NotSupportedError("trace: the calls of this workload depend on their answers; see --dry-run")
+        raise NotSupportedError("trace: the calls of this workload depend on the database's responses; see --dry-run")
     job.workload._ycsbpy_seed_values(job.config.optional_integer("valueseed") or 0)  # noqa: SLF001
     if job.settings.seed is None:
         echo.say(f"--seed {job.seed} repeats these operations")

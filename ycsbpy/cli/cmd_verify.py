@@ -61,7 +61,7 @@ def verify() -> None:
     ycsbpy verify balance --new-store 4    PD has moved Regions to the new store
     ycsbpy verify data -P workloada        every loaded record exists
     ycsbpy verify economy -P closedeconomy no money was lost or created
-    ycsbpy verify history run.history      the answers of a run are linearizable
+    ycsbpy verify history run.history      the history of a run is linearizable
     """
 
 
@@ -72,7 +72,7 @@ def _cluster_options(command: Callable[..., None], wait: str) -> Callable[..., N
             "--timeout",
             type=SECONDS,
             metavar="S",
-            help=f"Repeat the check for up to S seconds until it passes. [default: {wait}]",
+            help=f"Retry the check for up to S seconds until it passes. [default: {wait}]",
         ),
     ):
         command = option(command)
@@ -83,7 +83,7 @@ def _cluster_options(command: Callable[..., None], wait: str) -> Callable[..., N
 @partial(_cluster_options, wait="check once")
 @tls_options
 def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFiles | None) -> None:
-    """Check that every Region has its replicas on different stores that are Up, and a leader that answers.
+    """Check that every Region has its replicas on different stores that are Up, and a leader that responds.
 
     PD reports where the replicas are. Because PD reports dead stores as Up for a while, a key of each Region is also
     read through its leader, which takes at most 20 s. The exit code is 4 if the check fails.
@@ -245,13 +245,13 @@ def economy(arguments: BenchArguments) -> None:
 @verify.command("history")
 @click.argument("file", type=click.Path(path_type=Path))
 def history(file: Path) -> None:
-    """Check that one order of the calls in FILE explains all answers (linearizability).
+    """Check that one order of the calls in FILE explains all responses (linearizability).
 
     \b
     ycsbpy run -P workloada -p recordcount=10 --threads 16 --history run.history
     ycsbpy verify history run.history
 
-    The exit code is 3 if the answers about a record contradict each other. The calls that show it are printed.
+    The exit code is 3 if the responses for a record contradict each other. The calls that show it are printed.
     """
     from ycsbpy.commands.verify_history import check_history
 

@@ -65,7 +65,7 @@ POSITIVE = click.IntRange(1)
               help="Largest allowed difference of Region counts, as a share of their mean. [default: what PD "
                    "tolerates]")  # fmt: skip
 @click.option("--timeout", type=TimeRange(1), default=600.0, show_default=True,
-              help="Time limit for balancing.")  # fmt: skip
+              help="Timeout for balancing.")  # fmt: skip
 @click.option("--keep", is_flag=True, help="Keep the cluster running at the end.")
 @report_option
 @click.option(

@@ -14,10 +14,11 @@ SHORT = "ycsbpy.short_help"
 _OWN = "Options"
 _GROUPS = {
     "Workload and table": "--property-file --prop --pd --table --dry-run --seed --ignore-manifest --lenient --force",
-    "Clients, rate and time": "--threads --target --duration --warmup --stages --arrivals --catchup --give-up-after",
+    "Clients, target rate and duration": "--threads --target --duration --warmup --stages --arrivals --catchup "
+    "--give-up-after",
     "Results": "--report --json --summary --interval --verbose --exporter --hlog --hgrm --metrics-listen "
     "--no-diagnosis --no-events",
-    "Objectives and CI": "--slo --check --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit",
+    "SLOs and CI": "--slo --check --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit",
     "Several processes or machines": "--workers --shard --start-at",
     "Logs for verify": "--log --history",
     "Cluster to start": "--kv --backend --tag --version --bin-dir --data-dir --region-split-size --pd.port --kv.port "

@@ -52,7 +52,7 @@ MEASURING = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", 
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
 """Flags of ``bench_options`` that have no effect in commands that send nothing."""
-FILES = "A file of properties, a shipped workload such as workloada, or a scenario (FILE.py). Can be repeated."
+FILES = "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 PROPERTIES = "Set a property; overrides files. Can be repeated."
 PD_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
 PD_OF_WORKLOADS_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
@@ -151,9 +151,9 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         "--ignore-manifest",
         cls=SharedOption,
         is_flag=True,
-        help="Do not use the description of the table that its load has stored.",
+        help="Ignore the manifest, in which the load stored the table's properties.",
     )
-    @click.option("--force", is_flag=True, help="Go on although a check says that this can harm the cluster.")
+    @click.option("--force", is_flag=True, help="Continue even if a safety check warns of harm to the cluster.")
     @click.option("--lenient", cls=SharedOption, is_flag=True, help="Warn about unknown properties instead of failing.")
     @wraps(command)
     def wrapped(
@@ -227,7 +227,7 @@ def report_option(command: Callable[..., None]) -> Callable[..., None]:
         "html_file",
         metavar="FILE",
         type=FILE,
-        callback=partial(warn_of_ending, "a web page"),
+        callback=partial(warn_of_ending, "an HTML report"),
         help="Write a report with charts to this HTML file.",
     )(command)
 
@@ -241,25 +241,25 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--target",
         cls=SharedOption,
         metavar="OPS",
-        help="Operations per second of all clients together. [default: no limit]",
+        help="Total target rate of all clients, in operations per second (open loop). [default: no limit]",
     )
     @click.option(
         "--duration",
         cls=SharedOption,
         metavar="TIME",
-        help="End after this time, such as 30s or 5m, instead of after the operationcount of a file.",
+        help="Duration of the run, such as 30s or 5m. Overrides the operationcount of a workload file.",
     )
     @click.option(
         "--stages",
         cls=SharedOption,
         metavar="LENGTH:RATE,…",
-        help="Change the rate during the run, linearly from 0: '30s:1000, 2m:5000'. A length of 0 is a step.",
+        help="Ramp the target rate during the run, linearly from 0: '30s:1000, 2m:5000'. A length of 0 is a step.",
     )
     @click.option(
         "--arrivals",
         cls=SharedOption,
         metavar="NAME",
-        help="Start operations at equal distances (uniform) or at random (poisson). [default: uniform]",
+        help="Start operations at fixed intervals (uniform) or at random (poisson). [default: uniform]",
     )
     @click.option(
         "--catchup",
@@ -297,14 +297,14 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         cls=WordsOption,
         multiple=True,
         metavar="OBJECTIVE",
-        help="An objective, such as 'READ.p99<5ms', 'errors<0.1%' or 'rate>=99%' of the target. Exit code 5 if it is "
+        help="An SLO, such as 'READ.p99<5ms', 'errors<0.1%' or 'rate>=99%' of the target. Exit code 5 if it is "
         "missed. Can be repeated.",
     )
     @click.option(
         "--slo-abort",
         cls=SharedOption,
         metavar="TIME",
-        help="End a run that misses an objective for this long, such as 10s. [default: never]",
+        help="End a run that misses an SLO for this long, such as 10s. [default: never]",
     )
     @click.option(
         "--give-up-after",
@@ -316,7 +316,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--no-diagnosis",
         cls=SharedOption,
         is_flag=True,
-        help="Do not read the servers' counters, and do not say what limited the run.",
+        help="Do not read the servers' metrics, and do not look for the bottleneck.",
     )
     @click.option(
         "--no-events",
@@ -333,7 +333,12 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         help="Write the full report, histograms included, as JSON.",
     )
     @report_option
-    @click.option("--summary", cls=SharedOption, is_flag=True, help="Print the terminal's summary also into a pipe.")
+    @click.option(
+        "--summary",
+        cls=SharedOption,
+        is_flag=True,
+        help="Print the summary table even if the output is not a terminal.",
+    )
     @click.option(
         "--metrics-listen",
         metavar="HOST:PORT",
@@ -362,13 +367,13 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--hgrm",
         metavar="PREFIX",
         type=FILE,
-        help="Write latency spectra to PREFIX + OPERATION.hgrm.",
+        help="Write latency distributions to PREFIX + OPERATION.hgrm.",
     )
     @click.option(
         "--history",
         metavar="FILE",
         type=FILE,
-        help="Record every call and its answer, for verify history.",
+        help="Record every call and its response, for verify history.",
     )
     @wraps(command)
     def wrapped(
@@ -426,7 +431,7 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
 def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--warmup`` to a command with ``bench_options``, which turns it into a property."""
     return click.option(
-        "--warmup", cls=SharedOption, metavar="TIME", help="First run for this long without measuring. [default: 0]"
+        "--warmup", cls=SharedOption, metavar="TIME", help="Warm up for this long before measuring. [default: 0]"
     )(command)
 
 
@@ -456,7 +461,7 @@ def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:
         "--fail-on",
         multiple=True,
         metavar="CHANGE",
-        help="Exit with code 5 if this change is proven: 'p99 +5%', 'READ.p99 +5%' or 'rate -5%'. Can be repeated.",
+        help="Exit with code 5 on a proven regression: 'p99 +5%', 'READ.p99 +5%' or 'rate -5%'. Can be repeated.",
     )(command)
 
 
@@ -495,7 +500,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
             click.option("--data-dir", type=PATH, metavar="DIR", help="Keep the data in this folder for the next "
                                                                       "start."),
             click.option("--wait", "wait_s", type=TimeRange(1.0), default=120.0, show_default=True,
-                         help="Time limit for the start."),
+                         help="Timeout for starting the cluster."),
         ]
     ):  # fmt: skip
         command = option(command)

@@ -51,7 +51,7 @@ def _drawn(timeline: Timeline, note: str, width: int) -> RenderableType:
 
     samples = timeline.samples
     if not samples:
-        return Text(note or "PD has not answered yet")
+        return Text(note or "PD has not responded yet")
     last = samples[-1]
     rows = store_rows(last.stores)
     spark_width = _spark_width(rows, width)

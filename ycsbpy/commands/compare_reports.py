@@ -62,7 +62,7 @@ def compare(
     """
     conditions = conditions_of(fail_on)
     ours, theirs = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    documents = named("the document", *(each.name for each in (*ours, *theirs)))
+    documents = named("the JSON report", *(each.name for each in (*ours, *theirs)))
     check_files(documents, report_files(json_file, html_file, junit_file))
     if not ours or not theirs:
         raise UsageError("a comparison needs an old run and a new one")

@@ -41,7 +41,7 @@ def drop(
     if not database.capabilities.has_catalog:
         raise _no_tables(database)
     if config.text("table").partition(":")[0] == _NOTES:
-        raise config.error("table", "has the descriptions of all tables; drop these tables instead")
+        raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
     if isinstance(config, ConfigWithWorkload):
         config.check_drop()
     run_blocking(_check(database, say))

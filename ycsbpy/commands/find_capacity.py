@@ -77,10 +77,10 @@ _WIDE = 1.12
 _LONGEST_LIMIT_NS = NS_PER_SECOND
 """In an overloaded cluster, the waiting time grows during the whole step. It has to exceed the limit soon."""
 _CHOSEN_BY_SEARCH = {
-    **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its length"),
+    **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
     **dict.fromkeys(("target", "stages"), "--max-rate limits its rates"),
     "catchup": "late operations are always sent",
-    "slo.abort": "it has to try rates that miss the objectives",
+    "slo.abort": "it has to try rates that miss the SLOs",
 }
 """The properties of a run that a search replaces, each with the reason or the flag to use."""
 _NOTHING_TESTED = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
@@ -104,7 +104,7 @@ def search_job(
 ) -> Job:
     """Like ``Job.of``, for a search. Raises ``UsageError``."""
     if not 0 < minutes < math.inf:
-        raise UsageError(f"minutes: {minutes} is no time for a search; write for example 3")
+        raise UsageError(f"minutes: {minutes} is not a valid duration for a search; write for example 3")
     for name, advice in _CHOSEN_BY_SEARCH.items():
         is_usual = name == "operationcount" and config.rank(name) <= Rank.FILE  # each workload's file has one
         if not config.is_default(name) and not is_usual:
@@ -124,7 +124,7 @@ def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: 
     The document has the result in ``capacity``, and as its phase the step at the rate that was found.
     """
     if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
-        raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations a second")
+        raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
 
     async def search(
         job: Job, *, observer: Observer | None = None, say: Say = lambda _: None, stop: StopSignal | None = None
@@ -538,7 +538,9 @@ def _no_result(limit: Limit, last: Summary) -> Problem:
 
 
 def _client_limit(step: Summary) -> Problem:
-    text = f"it can generate at most {step.throughput:,.0f} operations a second, and the cluster may be able to do more"
+    text = (
+        f"it can generate at most {step.throughput:,.0f} operations per second, and the cluster may be able to do more"
+    )
     advice = f"give it {cpu_advice(step)}"
     if not client_is_limit(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
@@ -555,7 +557,7 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary)
         )
     elif capacity.limit is Limit.TOO_STRICT:
         lowest = capacity.points[0]
-        text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations a second already"
+        text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations per second already"
         p99 = duration(lowest.percentiles_ns[99.0])
         yield make_problem(
             Kind.OBJECTIVE_MISSED,
@@ -566,7 +568,7 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary)
         yield _client_limit(last)
     elif capacity.limit is Limit.CLUSTER:
         if answer.ending is Ending.NOT_HELD:
-            text = "the last rate that was held missed the objectives"
+            text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(Kind.NOT_HELD, f"{text}; {longer} gives more time")
         if answer.stalls:
             stalls = counted(answer.stalls, "second")

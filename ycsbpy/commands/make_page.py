@@ -35,15 +35,17 @@ def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str
     if len(names) == 1 and folder is None and not csv_file:
         document = read_document(names[0])
         output = output or str(Path(names[0]).with_suffix(".html"))
-        check_distinct(named("the document", *names), named("the page", output))
+        check_distinct(named("the JSON report", *names), named("the HTML report", output))
         write_page(document, output)
         return output
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
     else:
         result, output = _collected(names, say), output or str((folder or Path()) / "report.html")
-    documents = named("the document", *names, *(point.file for point in result.points), folder and folder / STATE_FILE)
-    check_distinct(documents, [*named("the page", output), *named("the CSV file", csv_file)])
+    documents = named(
+        "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
+    )
+    check_distinct(documents, [*named("the HTML report", output), *named("the CSV file", csv_file)])
     say(str(result))
     write_result(result, output, csv_file)
     return output

@@ -197,7 +197,7 @@ def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> Recor
     times = RecordedTimes(recorded, speed)
     if not _SLOWEST <= times.rate <= MAX_RATE:
         raise UsageError(
-            f"{reader.name}: its times give {times.rate:.3g} operations a second, not {_SLOWEST} to {MAX_RATE:,.0f}; "
+            f"{reader.name}: its times give {times.rate:.3g} operations per second, not {_SLOWEST} to {MAX_RATE:,.0f}; "
             "they count seconds, so for milliseconds write --speed 1000"
         )
     return times

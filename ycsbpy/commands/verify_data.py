@@ -106,7 +106,9 @@ def _together(results: Sequence[Verification], rest: Undeleted) -> Verification:
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
     if error is None and rest.is_suspect:
         advice = f"-p insertstart={rest.parts[-1].integer('insertstart')} verifies only the later ones"
-        error = RunError(f"{rest.doubt}; that is more than its last note explains, so they may be lost ({advice})")
+        error = RunError(
+            f"{rest.doubt}; that is more than the table's metadata explains, so they may be lost ({advice})"
+        )
     text = "; ".join(filter(None, (rest.doubt, *texts)))
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
 

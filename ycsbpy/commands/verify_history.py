@@ -32,12 +32,12 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
         first = violations[0]
         wrong = f"{len(violations):,} of {counted(records, 'record')}"
         raise DataIntegrityError(
-            f"history: the answers about {wrong} contradict each other; {first.key}: {first.reason}"
+            f"history: the responses for {wrong} contradict each other; {first.key}: {first.reason}"
         )
     if not calls:
         raise UsageError(f"{file}: contains no calls")
     rest = "" if is_complete else "; the run did not end normally, so reads whose write was not recorded are left out"
-    return f"one order explains all {calls:,} answers about {counted(records, 'record')}{rest}"
+    return f"one order explains all {calls:,} responses for {counted(records, 'record')}{rest}"
 
 
 def _call_lines(calls: Sequence[Call]) -> list[str]:
@@ -45,7 +45,7 @@ def _call_lines(calls: Sequence[Call]) -> list[str]:
     origin = calls[0].began_ns
     lines = []
     for call in calls:
-        began, ended = (f"{(ns - origin) / 1e6:.3f} ms" if ns < math.inf else "no answer" for ns in call[3:5])
+        began, ended = (f"{(ns - origin) / 1e6:.3f} ms" if ns < math.inf else "no response" for ns in call[3:5])
         what = "write" if call.writes else "read"
         lines.append(f"{began:>13} to {ended:>13}  {what:5}  {call.value or 'no record'}")
     return lines

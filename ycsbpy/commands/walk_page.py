@@ -101,7 +101,7 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
             regions_panel(timeline),
         ]
         begin, end = seconds[0]["at_s"], seconds[-1]["at_s"]
-        title = "Rate, latency and Regions while stores joined"
+        title = "Throughput, latency and Regions while stores joined"
         parts.append(figure("during", title, panels, marks(timeline), begin=begin, end=end, wall_s=timeline.started_at))
     return "\n".join([*parts, "</section>"])
 

@@ -39,7 +39,9 @@ def suspects(*causes: str, test: str) -> str:
 
 
 MEETING_OR_OTHERS = suspects(
-    "the clients meet on a few records", "another program uses them", test="With --threads 1, only the second remains"
+    "the clients contend for a few records",
+    "another program uses them",
+    test="With --threads 1, only the second remains",
 )
 
 
@@ -73,5 +75,5 @@ def other_clients(others: float, received: float, what: str, of_ns: float) -> Fi
     if others < max(_FEW_REQUESTS, NOTABLE * received):
         return None
     evidence = f"at least {others:,.0f} of the {received:,.0f} {what} are not ours"
-    advice = "Stop the other clients, or read the result as what they leave"
+    advice = "Stop the other clients, or read the result as the capacity that they leave free"
     return Finding("other_traffic", "Other traffic", evidence, advice, of_ns * others / received)

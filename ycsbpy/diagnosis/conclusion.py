@@ -163,7 +163,7 @@ def _ruled_out(run: Figures, found: Sequence[Finding]) -> str:
     ):
         return ""
     where = " on the busiest machine" * (len(run.hosts) > 1)
-    return f"The stores' CPU is not the limit ({host.used:.1f} of {host.cores:g} cores{where})"
+    return f"The stores' CPU is not the bottleneck ({host.used:.1f} of {host.cores:g} cores{where})"
 
 
 def _unreachable(stores: Sequence[Store]) -> str:

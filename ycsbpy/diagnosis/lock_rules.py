@@ -103,7 +103,7 @@ def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
         advice = "Let transactions share fewer rows, use fewer clients, or a lower isolation level if that is safe"
         if counters.is_tidb:
             advice = "Let transactions share fewer rows, use fewer clients, or tidb_txn_mode=pessimistic"
-            return "Write conflicts", [f"TiDB refused {counted(others, 'commit')}", *facts], advice
+            return "Write conflicts", [f"TiDB rejected {counted(others, 'commit')}", *facts], advice
         return "Serialization failures", [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")

@@ -138,13 +138,13 @@ def client_cpu(run: Figures) -> Finding | None:
     title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2 and not is_shipped_model(summary):
-        title, evidence = "Own code", "while it blocks or computes, the answers of all other clients wait for Python"
+        title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
         advice = "Await instead of blocking, compute less, or use more processes"
         advice += "" if summary.load_generators else " (--workers)"
     elif load.waiting >= load.cpu:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
     elif has_problem(summary.problems, Kind.DELAYED_BY_PYTHON):
-        evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'answers'} waiting"
+        evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
     return Finding("client_cpu", title, evidence, advice, run.time_in(*IN_CLIENT).ns)
 
 
@@ -161,7 +161,7 @@ def slow_timestamps(run: Figures) -> Finding | None:
 def other_traffic(run: Figures) -> Finding | None:
     """The stores receive more requests than we send. These cause their share of all waiting for CPU."""
     received, others = run.request_rates
-    return other_clients(others, received, "requests a second to the stores", _needs_cpu(run))
+    return other_clients(others, received, "requests per second to the stores", _needs_cpu(run))
 
 
 # ---- keys and their places
@@ -356,11 +356,11 @@ def compaction_debt(run: Figures) -> Finding | None:
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
         facts.append(
             f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {seconds(worst.seconds)} on "
-            f"{named(run, [worst.id])}, so this rate will not last"
+            f"{named(run, [worst.id])}, so this throughput will not last"
         )
     if not facts:
         return None
-    advice = "Run longer to see the lasting rate; faster disks or more rocksdb.max-background-jobs raise it"
+    advice = "Run longer to see the sustained throughput; faster disks or more rocksdb.max-background-jobs raise it"
     stores = tuple(store.id for store in growing)
     return Finding("compaction_debt", "Compaction debt", "; ".join(facts), advice, time.ns, stores)
 

@@ -120,7 +120,7 @@ class _Source:
         self._config: dict[str, str] = {}
         self._growth = Growth(most_points)
         self._lock = threading.Lock()
-        self._problem = f"{address}: no answer in time"
+        self._problem = f"{address}: no response in time"
 
     def read_config(self) -> dict[str, str]:
         if not self._config:
@@ -167,10 +167,10 @@ class _Source:
                 while chunk := answer.read(1 << 16):
                     self.size += len(chunk)
                     if self.size > _MOST_BYTES:
-                        raise ValueError("the answer is too long")
+                        raise ValueError("the response is too long")
                     yield chunk
                 if answer.length:
-                    raise ValueError("the answer is incomplete")
+                    raise ValueError("the response is incomplete")
 
 
 class Scraper:

@@ -100,8 +100,10 @@ def events(counters: Counters) -> tuple[Finding, ...]:
             advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
         found.append(Finding(RESTART, "Server restarted", evidence, advice))
     if evicted := round(counters.of("evictions")):
-        evidence = f"the server evicted {counted(evicted, 'key')} to stay below its limit of memory"
-        found.append(Finding(EVICTIONS, "Keys evicted", evidence, "Unless it is meant to, give it more memory"))
+        evidence = f"the server evicted {counted(evicted, 'key')} to stay below its memory limit"
+        found.append(
+            Finding(EVICTIONS, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory")
+        )
     if counters.ddl_jobs:
         job, *others = sorted(counters.ddl_jobs, key=lambda job: job.from_wall_ns - job.until_wall_ns)
         evidence = f"{job.name} ran for {duration(job.until_wall_ns - job.from_wall_ns)} of this phase"
@@ -191,7 +193,7 @@ def other_traffic(server: ServerFigures) -> Finding | None:
     in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
     for counter in ("requests", "writes") if run.is_whole and counters.seconds else ():
         others, received = server.others(counter) / counters.seconds, counters.of(counter) / counters.seconds
-        if found := other_clients(others, received, f"{counter} a second to the server", in_server_ns / 2):
+        if found := other_clients(others, received, f"{counter} per second to the server", in_server_ns / 2):
             return found
     return None
 

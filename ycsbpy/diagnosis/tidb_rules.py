@@ -83,7 +83,7 @@ def quota(server: ServerFigures, operation: Breakdown) -> Blame:
 
 def retries(server: ServerFigures, operation: Breakdown) -> Blame:
     """TiDB pauses before it repeats requests to the stores."""
-    evidence = f"{share_text(_time(server, operation, 'retries'))} is spent in TiDB's pauses between attempts"
+    evidence = f"{share_text(_time(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
     return Blame(Finding("retries", "Retries", evidence, suspects(*causes, test="See BACKOFF_TYPES in the slow log")))
 

@@ -280,7 +280,7 @@ def sleep(server: ServerFigures, operation: Breakdown) -> Blame:
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.SLEEP))
     each_ns = server.spent_ns(call, Activity.SLEEP) / call.counts.count
     evidence = f"{call.name} sleeps in the server for {duration(each_ns)}"
-    advice = "Remove the sleep, unless it is meant"
+    advice = "Remove the sleep, unless it is intended"
     if "sleep" not in call.text.lower():
         advice = "Look for the sleep in the triggers and functions that it runs"
     return Blame(Finding("slow_statement", "Slow statement", evidence, advice), call)
@@ -299,7 +299,7 @@ def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | Non
         return Blame(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
     if not is_slow(server, call, ns):
         return None
-    causes = ["large requests or answers", "a proxy", "a server that pauses or lacks a core"]
+    causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:
         causes = ["the server's own work", *["its disk or replicas"] * _writes(call), "locks", *causes[::2]]
     evidence = (

@@ -231,7 +231,7 @@ class Plan:
             yield f"  {name}: {', '.join(dict.fromkeys(case.shown[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_files(case.job))
         if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
-            yield f"warning: each run replaces {' and '.join(shared)} of the one before; its own report has its figures"
+            yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
         if len(left) < total:
             yield f"{total - len(left)} of {counted(total, 'run')} are in the folder already; another --out starts anew"
         times = [run.case.seconds for run in left]

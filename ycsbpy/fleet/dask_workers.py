@@ -49,7 +49,7 @@ async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
     try:
         client = await Client(address, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=_CONNECT_S)
     except (OSError, ValueError, TypeError) as error:
-        raise ClusterError(f"--workers {address}: no scheduler answers: {error}") from error
+        raise ClusterError(f"--workers {address}: no scheduler responds: {error}") from error
     async with AsyncExitStack() as stack:
         stack.push_async_callback(_close, client)
         links = [_DaskLink(client, worker, host) for worker, host in sorted((await _hosts(client, address)).items())]
@@ -89,7 +89,7 @@ async def _ask(client: Any, address: str, question: Callable[[], Any]) -> Any:
         async with asyncio.timeout(ANSWER_S):
             return (await client.run(question, workers=[address]))[address]
     except TimeoutError as error:
-        raise ClusterError(f"worker {address}: no answer within {ANSWER_S} s; restart or remove it") from error
+        raise ClusterError(f"worker {address}: no response within {ANSWER_S} s; restart or remove it") from error
     except Exception as error:  # Dask raises what the worker has raised, or that it is gone
         advice = f"; it needs ycsbpy {__version__}" if isinstance(error, ImportError) else ""
         raise ClusterError(f"worker {address}: cannot be used: {type(error).__name__}: {error}{advice}") from error

@@ -118,9 +118,9 @@ class LoadGenerator:
     def text(self) -> str:
         """One line about it."""
         where = f" on {self.host}" if self.host else ""
-        limit = ", which limited its rate" if self.load is not None and self.load.is_limit else ""
+        limit = ", which limited its throughput" if self.load is not None and self.load.is_limit else ""
         busy = f", busiest thread {load_text(self.load)}{limit}" if self.load is not None else ""
-        return f"{self.shard}{where}: {self.throughput:,.0f} operations a second with {self.cpu:.2f} CPUs{busy}"
+        return f"{self.shard}{where}: {self.throughput:,.0f} operations per second with {self.cpu:.2f} CPUs{busy}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,7 +31,7 @@ def plot(points: Sequence[Mapping[str, float]]) -> Any:
     figure, (rates, latencies) = pyplot.subplots(2, 1, sharex=True, figsize=(9, 5), layout="constrained")
     seconds = [point["second"] for point in points]
     rates.plot(seconds, [point["rate"] for point in points], color="#1f8a9e")
-    rates.set_ylabel("operations a second")
+    rates.set_ylabel("operations per second")
     for name, colour in (("p50", "#1f8a9e"), ("p99", "#d9822b")):
         latencies.plot(seconds, [point[f"{name}_ms"] for point in points], color=colour, label=name)
     latencies.set_ylabel("latency (ms)")

@@ -124,7 +124,7 @@ class Objective:
         match = _PATTERN.fullmatch(text.strip())
         figure = match["figure"].lower() if match else ""
         if match is None or not (match["rank"] or figure in _FIGURES):
-            raise ValueError(f'"{written}" is not an objective; write for example {_EXAMPLES}')
+            raise ValueError(f'"{written}" is not an SLO; write for example {_EXAMPLES}')
         kind = _kind(match["kind"])
         figure = _FIGURES.get(figure) or _percentile(match["rank"])
         name = figure if kind == TOTAL else f"{kind}.{figure}"

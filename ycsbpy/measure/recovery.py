@@ -63,7 +63,7 @@ class Recovery:
         if self.rate_before:
             worst = f"worst second {self.worst_rate:,.0f} ops/s instead of {self.rate_before:,.0f}"
             worst += "" if self.worst_ns is None else f", at {clock(self.worst_ns / NS_PER_SECOND)}"
-            parts += [f"the rate {back}", worst]
+            parts += [f"the throughput {back}", worst]
         if self.failed or self.unknown:
             parts.append(f"{counted(self.failed, 'operation')} failed, {self.unknown:,} with an unknown outcome")
         else:

@@ -65,7 +65,7 @@ def no_answers(summary: Summary) -> Problem | None:
     if states == {_State.STOPPED}:
         probes = [probe for silence in found for probe in _probes_in(summary, silence)]
         return make_problem(Kind.NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
-    text = f"operations got no answer {_times_text(found)}"
+    text = f"operations got no response {_times_text(found)}"
     if states == {_State.ALIVE}:
         text += f"; {_what_they_waited_for(summary)}"
     return make_problem(Kind.NO_ANSWERS, text)
@@ -78,7 +78,7 @@ def _what_they_waited_for(summary: Summary) -> str:
     if counters is not None and counters.replaced:
         return "another server has taken over, so they probably waited for an election or a failover"
     return (
-        "the server answered other questions meanwhile, so they waited for something like a lock, a replica, an "
+        "the server responded to other requests meanwhile, so they waited for something like a lock, a replica, an "
         "election or a pooler's connection"
     )
 
@@ -89,11 +89,11 @@ def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:
     servers = max(probe.servers for probe in probes)
     silent = sorted({address for probe in probes for address in probe.silent})
     if len(silent) >= servers or servers == 1:
-        return f"the server stopped answering {when}"
+        return f"the server stopped responding {when}"
     if not silent:
-        return f"at least one of the {servers} servers stopped answering {when}"
+        return f"at least one of the {servers} servers stopped responding {when}"
     others = counted(servers - len(silent), "other server")
-    return f"operations got no answer {when}; {', '.join(silent)} stopped answering, while {others} answered"
+    return f"operations got no response {when}; {', '.join(silent)} stopped responding, while {others} responded"
 
 
 def _times_text(found: Sequence[_Silence]) -> str:

@@ -64,7 +64,7 @@ def call_rows(summary: Summary) -> list[list[str]]:
         "bytes read": [one.bytes_read for one in counts],
         "bytes written": [one.bytes_written for one in counts],
         "transactions": [one.transactions for one in counts],
-        "repeated": [one.repeated_transactions for one in counts],
+        "retries": [one.repeated_transactions for one in counts],
         "expected": [sum(one.expected.values()) for one in counts],
         "swaps": [one.swaps for one in counts],
         "lost swaps": [one.lost_swaps for one in counts],
@@ -75,7 +75,7 @@ def call_rows(summary: Summary) -> list[list[str]]:
     for title in _FLOW_TITLES.values():
         if any(title in flow for flow in flows):
             columns[title] = [flow.get(title, "-") for flow in flows]
-    columns["own time, mean"] = [duration(_mean_own_ns(summary, name)) for name in names]
+    columns["scenario time, mean"] = [duration(_mean_own_ns(summary, name)) for name in names]
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
 
@@ -152,10 +152,10 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.lost_swaps > _NOTABLE_SHARE * counts.swaps > 0:
         yield f"{counts.lost_swaps / counts.swaps:.0%} of {counted(counts.swaps, 'swap')} found another value"
     if counts.repeated_transactions > _NOTABLE_SHARE * counts.transactions:
-        repetitions = counted(counts.repeated_transactions, "repetition")
-        yield f"{counted(counts.transactions, 'transaction')} needed {repetitions} after conflicts"
+        times = counted(counts.repeated_transactions, "time")
+        yield f"{counted(counts.transactions, 'transaction')}, retried {times} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
-        yield "hundreds of different texts; if values make them differ, pass those as $1, not with an f-string"
+        yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)
     own_ns = _mean_own_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))

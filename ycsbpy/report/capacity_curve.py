@@ -53,7 +53,7 @@ def answer(capacity: Capacity) -> list[str]:
     objectives = " and ".join(capacity.objectives)
     if not capacity.rate:
         return [f"No {'tested rate met' if capacity.limit is Limit.INTERRUPT else 'rate meets'} {objectives}."]
-    rate = f"{rounded_rate(capacity.rate)} operations a second"
+    rate = f"{rounded_rate(capacity.rate)} operations per second"
     clients = counted(capacity.clients, "client")
     if capacity.high is None:
         ended = "at --max-rate" if capacity.limit is Limit.MAX_RATE else "before it reached the limit"
@@ -73,7 +73,7 @@ def higher_rate(capacity: Capacity) -> list[str]:
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
     if met is None or met.rate <= capacity.rate or rounded_rate(met.rate) == rounded_rate(capacity.rate):
         return []
-    text = f"{rounded_rate(met.rate)} a second met the objectives for {met.seconds} s"
+    text = f"{rounded_rate(met.rate)} per second met the SLOs for {met.seconds} s"
     missed = [point.rate for point in capacity.points if not point.met and point.rate <= met.rate]
     if not missed:
         return [f"{text}, which is too short to rely on so near the limit."]

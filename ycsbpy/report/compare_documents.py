@@ -138,7 +138,9 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
             )
         if names := ", ".join(check.row.name for check in checks if check.result == "inconclusive"):
             exit_code = ObjectiveMissed.exit_code if comparison.fail_inconclusive else 0
-            problems.append(make_problem(Kind.INCONCLUSIVE, f"'{condition}' is not excluded for {names}", exit_code))
+            problems.append(
+                make_problem(Kind.INCONCLUSIVE, f"'{condition}' cannot be ruled out for {names}", exit_code)
+            )
     return problems
 
 
@@ -225,7 +227,7 @@ def _failure(named: NamedDocument) -> Problem | None:
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_figures:
-        return Problem(named.name, "no rate met the objectives", ObjectiveMissed.exit_code, Kind.OBJECTIVE_MISSED)
+        return Problem(named.name, "no rate met the SLOs", ObjectiveMissed.exit_code, Kind.OBJECTIVE_MISSED)
     ended = named.run.accounting
     failed = ended.failed + ended.unknown
     if not failed:
@@ -237,7 +239,7 @@ def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[Name
     for each in new:
         target = each.run.target
         if target and each.missed_target and all(run.kept_up_with(target) for run in old):
-            rates = f"{per_second(each.run.throughput)} of {per_second(target)} a second"
+            rates = f"{per_second(each.run.throughput)} of {per_second(target)} per second"
             text = f"{each.name} did not keep up with the target ({rates})"
             yield make_problem(Kind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
@@ -245,7 +247,7 @@ def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[Name
 def _limits_of_runs(runs: Sequence[NamedDocument]) -> Iterator[str]:
     names = ", ".join(each.name for each in runs if not each.has_waiting)
     if names and any(each.run.target for each in runs):
-        yield f"latencies are without waiting times, because {names} had no target or missed it"
+        yield f"latencies are not corrected for coordinated omission, because {names} had no target or missed it"
     if names := ", ".join(dict.fromkeys(each.name for each in runs if not each.has_seconds)):
         yield (
             f"{names}: no histograms for each second, so how steady the run was cannot be computed; "
@@ -289,7 +291,7 @@ def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if older and len(older) < len(drivers):
         yield (
             f"{', '.join(older)}: an earlier ycsbpy wrote to Redis with Lua scripts, and by default on one shared "
-            "connection; that changes the figures, so repeat the old runs"
+            "connection; that changes the results, so repeat the old runs"
         )
 
 

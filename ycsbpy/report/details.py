@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["circumstances", "details", "measured_servers", "notes", "overall_text"]
+__all__ = ["circumstances", "details", "measured_servers", "notes", "overall_text", "stop_reason"]
 
 _FEW_MISSES = 0.001
 
@@ -50,7 +50,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         failed = summary.attempts.failed
         most_first = sorted(failed, key=lambda name: (-failed[name], name))
         reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
-        lines.append(("Requests", f"{summary.attempts.requests:,}, some repeated after {reasons}"))
+        lines.append(("Requests", f"{summary.attempts.requests:,}, some retried after {reasons}"))
     if summary.recovery is not None:
         lines.append(("Recovery", summary.recovery.text))
     if writes := write_text(setup_of(summary)):
@@ -111,6 +111,16 @@ def measured_servers(document: Document) -> list[tuple[str, str]]:
     return []
 
 
+def stop_reason(summary: Summary) -> str:
+    """Why a phase ended early, as results show it. The values of ``stopped_by`` are stored, so they cannot change."""
+    reworded = {
+        "a missed objective": "a missed SLO",
+        "a refused call": "a rejected call",
+        "a mistake in the scenario": "a programming error in the scenario",
+    }
+    return reworded.get(summary.stopped_by, summary.stopped_by)
+
+
 def _records_text(summary: Summary) -> str:
     """What a load in blocks has written."""
     text = f"{summary.records:,} loaded"
@@ -125,12 +135,10 @@ def _operations_text(summary: Summary) -> str:
     if done.planned > done.done:  # the endings add up to the first number
         count = f"{done.planned:,} planned, {count} ended"
     text = f"{count} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
-    if summary.records_by_kind:
-        text += f", each a block of up to {summary.batch:,} records"
-    elif summary.batch > 1:
-        text += f", each a batch of up to {summary.batch} records"
+    if summary.records_by_kind or summary.batch > 1:
+        text += f", each a batch of up to {summary.batch:,} records"
     if summary.stopped_by:
-        text += f", stopped by {summary.stopped_by}"
+        text += f", stopped by {stop_reason(summary)}"
     if has_problem(summary.problems, Kind.WORKER_LOST):
         return f"{text}, as far as reported: {_endings_text(done, 'dropped')}"
     if done.ok == done.planned:
@@ -152,10 +160,10 @@ def _endings_text(done: Accounting, dropped: str) -> str:
 
 def _latency_text(summary: Summary, show: Latency) -> str:
     if summary.target is None:
-        return "from sending an operation to its answer"
+        return "from sending an operation to its response"
     if show is Latency.OP:
-        return "from sending an operation to its answer, without the time that it waited for a free client"
-    text = f"from the time at which an operation was due, at {_target_text(summary, summary.target)} a second"
+        return "from sending an operation to its response, without the time that it waited for a free client"
+    text = f"from the time at which an operation was due, at {_target_text(summary, summary.target)} per second"
     series = summary.series.get(TOTAL)
     if show is Latency.INTENDED or series is None:
         return text
@@ -173,7 +181,7 @@ def _client_text(summary: Summary) -> str:
     if summary.client_load is not None:
         parts.append(load_text(summary.client_load))
         if summary.client_load.is_limit and not is_too_short(summary):
-            parts.append("which limited the rate")
+            parts.append("which limited the throughput")
     unreported = summary.accounting.unknown - sum(ended.unknown for ended in summary.by_kind.values())
     if (done := summary.accounting.done - unreported) and summary.cpu_ns:
         parts.append(f"{duration(summary.cpu_ns / done)} of CPU time per operation")

@@ -48,7 +48,11 @@ def named(role: str, *paths: FileName) -> list[NamedFile]:
 
 def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[NamedFile]:
     """The files for the result of a command."""
-    return [*named("the JSON report", json_file), *named("the page", html_file), *named("the JUnit file", junit_file)]
+    return [
+        *named("the JSON report", json_file),
+        *named("the HTML report", html_file),
+        *named("the JUnit file", junit_file),
+    ]
 
 
 def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:

@@ -250,7 +250,7 @@ def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
     return {**_FORMAT.marker, "tool": "ycsbpy", **data}
 
 
-def from_json(data: Mapping[str, Any], where: str = "the document") -> Document:
+def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Document:
     """Convert a dictionary back to a document. Raises ``ValueError`` if it is invalid, and ``UsageError`` with
     ``where`` if its schema is not known."""
     if checked(dict, data).get("tool") != "ycsbpy":

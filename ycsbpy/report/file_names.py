@@ -13,20 +13,20 @@ if TYPE_CHECKING:
 
 __all__ = ["misleading_ending", "written_line"]
 
-_ENDINGS = {"a web page": ".html", "JSON": ".json"}
+_ENDINGS = {"an HTML report": ".html", "JSON": ".json"}
 _WAYS = {
-    ".html": "--report writes a web page",
+    ".html": "--report writes an HTML report",
     ".json": "--json writes JSON",
     ".xml": "--junit writes JUnit XML",
     ".csv": "ycsbpy report RUN.json --csv FILE writes CSV",
     ".md": "ycsbpy compare --markdown prints Markdown",
     ".txt": "--summary prints text into a pipe",
-    **dict.fromkeys((".pdf", ".png", ".svg"), "a browser can print or capture the web page"),
+    **dict.fromkeys((".pdf", ".png", ".svg"), "a browser can print or capture the HTML report"),
 }
 
 
 def misleading_ending(file: str, content: str) -> str:
-    """A warning for a file that gets ``"a web page"`` or ``"JSON"``; empty if its name does not mislead."""
+    """A warning for a file that gets ``"an HTML report"`` or ``"JSON"``; empty if its name does not mislead."""
     ending = PurePath(file).suffix.lower()
     if ending == _ENDINGS[content] or ending not in _WAYS:
         return ""

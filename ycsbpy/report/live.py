@@ -139,8 +139,10 @@ def stores_line(progress: Progress) -> str:
         p99_ns = part.service.value_at_percentile(99)
         text = f"{part.service.total / window.seconds:,.0f}/s p99 {duration(p99_ns) if p99_ns else '-'}"
         if part.failed:
-            text += f" {part.failed:,} repeated or failed"
-        parts.append((store_id not in lost, -p99_ns, f"store {store_id}: {'no answer' if store_id in lost else text}"))
+            text += f" {part.failed:,} retried or failed"
+        parts.append(
+            (store_id not in lost, -p99_ns, f"store {store_id}: {'no response' if store_id in lost else text}")
+        )
     return "   ".join(text for _, _, text in sorted(parts))
 
 

@@ -41,9 +41,9 @@ _CALL_COUNTERS = {
     "keys_absent": "Keys that reads have not found, and empty scans.",
     "bytes_read": "Bytes of the keys and values that were found.",
     "bytes_written": "Bytes of the keys and values that were written.",
-    "transactions": "Transactions, without their repetitions.",
-    "repeated_transactions": "Repetitions of transactions after conflicts.",
-    "swaps": "Calls of compare-and-swap that were answered.",
+    "transactions": "Transactions, not counting retries.",
+    "repeated_transactions": "Retries of transactions after conflicts.",
+    "swaps": "Calls of compare-and-swap that got a response.",
     "lost_swaps": "Calls of compare-and-swap that found another value.",
     "own_ns": "Time in which operations waited for no call.",
     "paused_ns": "Time between conflicts and the next attempts.",
@@ -99,7 +99,7 @@ class Metrics(Silent):
         from prometheus_client.core import GaugeMetricFamily
 
         family = GaugeMetricFamily(
-            "ycsbpy_objective_met", "1 if the phase meets the objective until now, 0 if not.", labels=["objective"]
+            "ycsbpy_objective_met", "1 if the phase meets the SLO so far, 0 if not.", labels=["objective"]
         )
         successful = [part for name, part in self._series.items() if is_successful(name)]
         if successful and last.elapsed_ns:
@@ -130,10 +130,10 @@ class Metrics(Silent):
         from prometheus_client.core import HistogramMetricFamily
 
         labels = ["phase", "operation"]
-        service = HistogramMetricFamily("ycsbpy_service_seconds", "Time from sending to the answer.", labels=labels)
+        service = HistogramMetricFamily("ycsbpy_service_seconds", "Time from sending to the response.", labels=labels)
         response = HistogramMetricFamily(
             "ycsbpy_response_seconds",
-            "Time from the moment at which an operation was due to the answer. Without a target rate, it is the "
+            "Time from the moment at which an operation was due to the response. Without a target rate, it is the "
             "service time.",
             labels=labels,
         )
@@ -178,7 +178,7 @@ def _call_counters(phase: str, calls: Mapping[str, CallCounts]) -> Iterator[Metr
             events.add_metric([phase, operation, event], count)
     yield events
     expected = CounterMetricFamily(
-        "ycsbpy_scenario_expected", "Expected refusals, and rollbacks.", labels=["phase", "operation", "outcome"]
+        "ycsbpy_scenario_expected", "Expected errors and rollbacks.", labels=["phase", "operation", "outcome"]
     )
     for operation, counts in calls.items():
         for outcome, count in counts.expected.items():

@@ -31,7 +31,7 @@ def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """A warning for each shipped model whose statements differ between the runs with these settings."""
     checksums = {each.get(CHECKSUM) for each in settings}
     return [
-        f"{model} sent other statements before ycsbpy 0.7.0, which changes the figures; repeat the earlier runs"
+        f"{model} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
         for model, identity in IDENTITIES.items()
         if identity.checksum_in_0_6 and {identity.checksum, identity.checksum_in_0_6} <= checksums
     ]

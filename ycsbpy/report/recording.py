@@ -106,7 +106,7 @@ class Recording:
         if self._raw is not None and self._raw.held_up_ns > _WORTH_SAYING_NS:
             seconds = self._raw.held_up_ns / NS_PER_SECOND
             done.warnings.append(
-                f"clients waited {seconds:.1f} s for raw lines to be written, which the figures contain"
+                f"clients waited {seconds:.1f} s for raw lines to be written, which is included in the results"
             )
         return done
 

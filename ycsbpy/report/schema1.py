@@ -26,7 +26,7 @@ __all__ = ["with_problems"]
 
 _OLD_REPORT = make_problem(
     Kind.OLD_REPORT,
-    "schema 1 has no histograms for each second, no figures of stores and no events, so how steady the run was and "
+    "schema 1 has no histograms for each second, no store metrics and no events, so how steady the run was and "
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
 
@@ -55,7 +55,7 @@ def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
         yield make_problem(Kind.WRONG_DATA, text, DataIntegrityError.exit_code)
     if phase.stopped_by == "interrupt":
         yield make_problem(
-            Kind.INTERRUPTED, "the figures cover only the time before the interruption", Interrupted.exit_code
+            Kind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
     if not allowed.allows(ended.failed + ended.unknown, ended.done):
         text = f"{ended.failed:,} of {ended.done:,}, and {ended.unknown:,} with an unknown outcome"
@@ -67,5 +67,5 @@ def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
         late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
         if late_s > max(_LATE_S, _LATE_SHARE * phase.seconds):
             yield make_problem(
-                Kind.TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} a second"
+                Kind.TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} per second"
             )

@@ -16,7 +16,7 @@ from rich.text import Text
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, columns_of, main_figures, over_time
 from ycsbpy.report.chart import bars
-from ycsbpy.report.details import details
+from ycsbpy.report.details import details, stop_reason
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.why import why_lines
 from ycsbpy.wording import seconds
@@ -99,7 +99,7 @@ def _console(**options: Any) -> Console:
 
 def _ending(summary: Summary) -> Text:
     word = {"load": "Load", "run": "Run", "warmup": "Warm-up"}[summary.phase]
-    reason = f" ({summary.stopped_by})" if summary.stopped_by else ""
+    reason = f" ({stop_reason(summary)})" if summary.stopped_by else ""
     return Text("✓ ", "bold green").append(f"{word} finished in {seconds(summary.seconds)}{reason}", "bold")
 
 

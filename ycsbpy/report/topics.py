@@ -13,7 +13,7 @@ class Topic(StrEnum):
     EVENTS = "Events"
     DATA = "Data"
     ERRORS = "Errors"
-    OBJECTIVES = "Objectives"
+    OBJECTIVES = "SLOs"
     PLAN_CACHE = "Plan cache"
     SERVER = "Server"
     CLUSTER = "Cluster"

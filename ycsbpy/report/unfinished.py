@@ -98,7 +98,7 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
         if folders and not os.path.isfile(name):  # noqa: PTH113
             raise UsageError(f"{name or 'report'}: the run has not ended yet")
         if not name:
-            raise UsageError("name the document that --json has written; there is no killed run to recover")
+            raise UsageError("name the JSON report that --json has written; there is no killed run to recover")
         return name
     folder = killed[-1]
     if Path(name).is_file() and _changed_ns(path) > _changed_ns(folder / "document"):

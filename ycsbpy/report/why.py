@@ -145,7 +145,7 @@ def where_time_went(summary: Summary) -> Lead:
     times, endings = ". ".join(_sentence(each, rate) for each in shown), [diagnosis.ruled_out]
     is_own_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
     if summary.accounting.ok and not (diagnosis.findings or is_own_time or silent_ns(summary)):
-        endings.append("No cause stands out")
+        endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)
     is_only_call = subject is not None and subject.share >= 1 - _LEAST_SHOWN_SHARE and subject.per_operation < 2
@@ -162,8 +162,8 @@ def where_time_went(summary: Summary) -> Lead:
 
 def _too_short(summary: Summary) -> str:
     if summary.phase == "load":
-        return "The load was too short to name a cause."
-    return "The run was too short to name a cause" + ("." if summary.stopped_by else "; try --duration 10s.")
+        return "The load was too short to find a bottleneck."
+    return "The run was too short to find a bottleneck" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
 def _share_of(subject: Subject) -> str:

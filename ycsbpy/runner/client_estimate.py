@@ -100,7 +100,7 @@ def too_few_clients(
     if silent_ns(summary) >= _NOTABLE_SILENCE * summary.elapsed_ns > 0:
         return None
     enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
-    evidence = _reach(summary.clients, mean_ns, records_per_call(summary), has_blocks=bool(summary.records_by_kind))
+    evidence = _reach(summary.clients, mean_ns, records_per_call(summary))
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
 
 
@@ -164,12 +164,14 @@ class ClientEstimate:
         highest = max([rate for _, rate in plan.target_points], default=plan.own_target or 0.0)
         batch = records_per_call(self._so_far()) if plan.steps else plan.batch
         rate = highest / batch
-        enough = f"{per_second(highest * shards)} a second need {needed(rate, service_ns) * shards:,} (--threads)"
+        enough = f"{per_second(highest * shards)} per second need {needed(rate, service_ns) * shards:,} (--threads)"
         if rate * service_ns > plan.clients * NS_PER_SECOND:
-            reach = _reach(plan.clients * shards, service_ns, batch, has_blocks=bool(plan.steps))
+            reach = _reach(plan.clients * shards, service_ns, batch)
             return make_problem(Kind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
         if plan.arrival_seed is not None and plan.clients < needed(rate, service_ns):
-            text = f"at {duration(service_ns)} an operation, there will not always be a free client for random arrivals"
+            text = (
+                f"at {duration(service_ns)} per operation, there will not always be a free client for random arrivals"
+            )
             return make_problem(Kind.FEW_CLIENTS, f"{text}; {enough}")
         return None
 
@@ -194,10 +196,10 @@ def _needs_diagnosis(summary: Summary) -> bool:
     return has_own_statements or max(counts.calls, counts.keys_found) >= _MANY_CALLS * summary.accounting.done
 
 
-def _reach(clients: int, service_ns: float, batch: float, *, has_blocks: bool = False) -> str:
+def _reach(clients: int, service_ns: float, batch: float) -> str:
     most = per_second(clients * batch * NS_PER_SECOND / service_ns)
-    unit = "an operation" if batch == 1 else f"a {'block' if has_blocks else 'batch'} of {batch:,.0f}"
-    return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {most} a second"
+    unit = "per operation" if batch == 1 else f"per batch of {batch:,.0f}"
+    return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {most} per second"
 
 
 def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:

@@ -58,7 +58,7 @@ def lost_attempts(summary: Summary) -> list[Lost]:
         attempts = counts.transactions + counts.repeated_transactions
         for lost, tried, what, ending in (
             (counts.lost_swaps, counts.swaps, "swap", "were lost"),
-            (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were repeated"),
+            (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),
         ):
             if lost >= max(_FEWEST, _NOTABLE * tried):
                 text = f"{lost / tried:.0%} of {name}'s {counted(tried, what)} {ending}"

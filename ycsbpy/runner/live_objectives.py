@@ -67,6 +67,6 @@ class LiveObjectives:
     def _abort(self, verdict: Verdict) -> None:
         if self._stop.reason:
             return
-        text = f"an objective was missed for {self._plan.abort_after:g} s (--slo-abort); in the end, {verdict.text}"
+        text = f"an SLO was missed for {self._plan.abort_after:g} s (--slo-abort); in the end, {verdict.text}"
         self.problem = make_problem(Kind.STOPPED, text, ObjectiveMissed.exit_code)
         self._stop.request(MISSED_OBJECTIVE)

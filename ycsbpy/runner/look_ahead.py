@@ -209,7 +209,7 @@ class LookAhead:
 
     def _obstacle(self) -> str:
         if self._numbered_inserts:
-            return "the workload's inserts depend on the order of its draws, and a time limit must leave none unsent"
+            return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
         if not self.queue.obstacle:
             return ""
         return f"operation {self._number_at(self.queue.count):,} {self.queue.obstacle}"

@@ -39,7 +39,7 @@ def _why_results_are_needed(workload: Workload) -> str:
         if own_calls is not ReplayWorkload.own_calls:  # the engine has TTLs
             return "the workload makes its own calls"
     if workload.checks:
-        return "the workload checks each answer (check)"
+        return "the workload checks each response (check)"
     if _function_of(workload.completed) is not Workload.completed:
         return "the workload needs each result (completed)"
     if workload.absent_share:
@@ -54,7 +54,7 @@ def _why_not_drawn_ahead(workload: Workload, plan: PhasePlan) -> str:
     if workload.appends_from and plan.phase == Phase.WARMUP:  # it would end with inserts that are drawn, but not sent
         return "a warm-up must leave no gap among the workload's inserts (appends_from)"
     if plan.batch > 1 and not workload.batches:
-        return "the workload draws no batches"
+        return "the workload generates no batches"
     return ""
 
 

@@ -105,7 +105,7 @@ class DelayWatch:
         return make_problem(
             Kind.DELAYED_BY_PYTHON,
             f"your code held up all clients for {min(1, blocked / elapsed):.0%} of the time, mostly at "
-            f"{self._blocked_ns.most_common(1)[0][0]}, so the figures are not the database's; await instead of "
+            f"{self._blocked_ns.most_common(1)[0][0]}, so the results are not the database's; await instead of "
             f"blocking, or {advice}",
         )
 
@@ -189,7 +189,7 @@ class DrawingWatch:
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
         return make_problem(
             Kind.DELAYED_BY_PYTHON,
-            f"clients waited for the next operation to be drawn for {min(1, self.late_ns / elapsed):.0%} of the time, "
+            f"clients waited for operations to be generated for {min(1, self.late_ns / elapsed):.0%} of the time, "
             f"so {effect}; {advice}",
         )
 
@@ -208,7 +208,7 @@ def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --wor
         advice = "stop other programs, or give the client a machine of its own"
     return make_problem(
         Kind.DELAYED_BY_PYTHON,
-        f"its thread {state} and operations waited for it, so the figures are not the database's; {advice}",
+        f"its thread {state} and operations waited for it, so the results are not the database's; {advice}",
     )
 
 

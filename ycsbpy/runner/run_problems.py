@@ -89,7 +89,7 @@ _ON_PURPOSE = {
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
 _ADVICE = {
-    "ttl_not_enabled": " (times to live need a cluster with storage.enable-ttl = true)",
+    "ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)",
     "disk_full": " (a store has less free space than its storage.reserve-space)",
 }
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
@@ -202,9 +202,9 @@ def _nothing_found(summary: Summary) -> Problem | None:
     names = sorted(name for name, counts in succeeded.items() if counts.finds_nothing and not counts.bytes_written)
     if not names:
         return None
-    what = "no read found its key, so the figures are those of absent keys; --dry-run shows the keys"
+    what = "no read found its key, so the run measured only misses; --dry-run shows the keys"
     if any(reads_rows(succeeded[name]) for name in names):
-        what = "no query returned a row, so the figures are those of empty results; --dry-run shows the values"
+        what = "no query returned a row, so the run measured only empty results; --dry-run shows the values"
     return make_problem(Kind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
 
 
@@ -275,13 +275,13 @@ def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] 
 def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
     """``calls`` are those of the operation that has failed; built-in operations have none."""
     if calls is None:
-        return "on TiKV, txn.retries says how often such a transaction is repeated"
-    expect = f'expect=["{name}"] if that is a normal answer'
+        return "on TiKV, txn.retries says how often such a transaction is retried"
+    expect = f'expect=["{name}"] if that is a normal outcome'
     if calls.repeated_transactions:
-        return f"although transactions were repeated; let fewer clients compete for the same rows, or write {expect}"
+        return f"although transactions were retried; let fewer clients compete for the same rows, or write {expect}"
     if calls.transactions:
-        return f"nothing was repeated, because it came outside the transaction, or txn.retries is 0; write {expect}"
-    return f"only a transaction is repeated: write transaction=True, and with it {expect}"
+        return f"nothing was retried, because it failed outside the transaction, or txn.retries is 0; write {expect}"
+    return f"only a transaction is retried: write transaction=True, and with it {expect}"
 
 
 def _is_in_scenario(error: ErrorCount) -> bool:
@@ -306,7 +306,7 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
     ended = summary.accounting
     if summary.stopped_by == INTERRUPT:
         return make_problem(
-            Kind.INTERRUPTED, "the figures cover only the time before the interruption", Interrupted.exit_code
+            Kind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
     if summary.stopped_by == NO_PROGRESS:
         symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
@@ -371,7 +371,7 @@ def target_missed(summary: Summary, cause: Cause, reason: str) -> Problem:
     """The problem of a phase that has missed its target. ``reason`` explains the ``cause`` to the reader."""
     unsuccessful = _reported(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
-    target = f"{per_second(summary.target or 0)} a second{' on average' if summary.targets else ''}"
+    target = f"{per_second(summary.target or 0)} per second{' on average' if summary.targets else ''}"
     return make_problem(Kind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
 
 
@@ -423,15 +423,15 @@ def _is_delayed_by_python(summary: Summary) -> bool:
 def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if silent_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (silence := no_answers(summary)):
-        return Cause.NO_ANSWERS, f"the cluster was the limit: {silence.text}"
+        return Cause.NO_ANSWERS, f"the cluster was the bottleneck: {silence.text}"
     has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*CALL_RULES, "conflicts")
     if _is_delayed_by_python(summary) and not has_measured_cause:
-        return Cause.PYTHON, "Python was the limit"
+        return Cause.PYTHON, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
     if client_is_limit(summary) and not has_measured_cause:
-        return Cause.CLIENT_CPU, f"this client's CPU was the limit: give it {cpu_advice(summary)}"
+        return Cause.CLIENT_CPU, f"this client's CPU was the bottleneck: give it {cpu_advice(summary)}"
     if late_by_themselves:
         why = "it began late, was paused, or lacked a free core"
         return Cause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
@@ -451,11 +451,11 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
         return Cause.FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in CALL_RULES:
-        return Cause.CLUSTER, f'the calls were the limit: see "{summary.findings[0].title}" under "Why"'
+        return Cause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or is_unsteady(summary):
         slowest = duration(max(counts.max_ns for counts in latencies))
-        return Cause.CLUSTER, f"the cluster was the limit: operations took {mean} on average and up to {slowest}"
+        return Cause.CLUSTER, f"the cluster was the bottleneck: operations took {mean} on average and up to {slowest}"
     if has_slow_writes(summary):
         reason = f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
         return Cause.UNKNOWN, reason

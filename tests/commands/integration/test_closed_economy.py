@@ -102,7 +102,7 @@ def test_transactions_keep_the_total(
         (["run", "-p", "updateproportion=0.1"], "closedeconomy: only reads, scans and transfers are possible"),
         (["run", "--history", "h"], "--history records single records"),
         (["run", "-p", "batch.size=2"], "batch.size"),
-        (["trace"], "trace: the calls of this workload depend on their answers"),
+        (["trace"], "trace: the calls of this workload depend on the database's responses"),
         (["verify", "economy", "-p", "workload=core"], "this workload has no accounts"),
     ],
 )

@@ -29,7 +29,7 @@ def test_a_scenarios_sleep_is_its_own_time():
     (whole,) = explained(summary).diagnosis.breakdowns
     assert whole.of("scenario") > 0.9 * whole.mean_ns
     assert "in the scenario's own code or sleep" in why(explained(summary))
-    assert "No cause" not in why(explained(summary))
+    assert "No bottleneck" not in why(explained(summary))
     assert why(explained(summary, "look.max < 1ns")).startswith("look takes")
     (remark,) = call_lines(explained(summary))
     assert remark[1].startswith("think: ")

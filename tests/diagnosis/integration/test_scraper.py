@@ -60,6 +60,6 @@ def test_a_wrong_answer_gives_one_line(body, reason):
 def test_the_result_does_not_wait_for_a_port_that_hangs():
     over = threading.Event()
     try:
-        assert "no answer in time" in diagnosis_of("light", [lambda: b"" if over.wait(60) else None]).gap
+        assert "no response in time" in diagnosis_of("light", [lambda: b"" if over.wait(60) else None]).gap
     finally:
         over.set()

@@ -123,7 +123,7 @@ class Shell:
                 raise RunError(f"{what}: no such record in {self.table}")
             case Outcome.OK | Outcome.NOT_FOUND:
                 return
-        raise DriverError(f"{what}: the driver answered {result.outcome!r}")
+        raise DriverError(f"{what}: the driver returned {result.outcome!r}")
 
 
 def _range(fields: Sequence[str]) -> str:

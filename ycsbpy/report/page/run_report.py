@@ -108,7 +108,7 @@ def verdict(document: Document, title: str) -> str:
     lines += [("warn", text) for text in other_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]
     if document.is_embedded:
-        lines.append(("warn", "The stores were embedded ones: these figures are not a benchmark of TiKV"))
+        lines.append(("warn", "The stores were embedded ones: these results are not a benchmark of TiKV"))
     failures = sum(kind == "bad" for kind, _ in lines)
     lines[failures:failures] = [("good", f"Proven: {proof}") for proof in document.proofs]
     for summary in document.phases:
@@ -116,7 +116,7 @@ def verdict(document: Document, title: str) -> str:
         ended = summary.accounting
         is_lost = has_problem(summary.problems, Kind.WORKER_LOST)
         if ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
-            lines.append(("good", f"All {ended.done:,} operations were answered"))
+            lines.append(("good", f"All {ended.done:,} operations got a response"))
     return verdict_list(lines)
 
 
@@ -141,7 +141,7 @@ def _time_notes(summary: Summary) -> str:
     if summary.recovery is not None:
         notes.append(f"<p>Recovery: {escape(summary.recovery.text)}.</p>")
     if summary.target is not None:
-        notes.append('<p class="soft">Latencies include the time that an operation waited for a free client.</p>')
+        notes.append('<p class="soft">Latencies include the wait for a free client (no coordinated omission).</p>')
     return "\n".join(notes)
 
 
@@ -165,7 +165,7 @@ def _calls(summary: Summary) -> str:
     head, *rows = cells
     remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title is Topic.CALLS]
     remarks += [f"<p>{title} in {escape(text)}.</p>" for title, text in call_lines(summary) if title is Topic.EXPECTED]
-    parts = [*_statements(summary), "<h2>What the calls did</h2>", *remarks, table(head, rows, kind="operations")]
+    parts = [*_statements(summary), "<h2>Database calls</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
         parts.append(table(["Operation", "Event", "Count"], events, texts=2))
@@ -177,13 +177,13 @@ def _statements(summary: Summary) -> list[str]:
     if not cells:
         return []
     remark = (
-        "<p class=soft>A statement is timed until its answer; the commands of a pipeline divide its time equally. "
+        "<p class=soft>A statement is timed until its response; the commands of a pipeline divide its time equally. "
         "The share is its part of the time of all statements of its operation.</p>"
     )
     return ["<h2>Statements</h2>", remark, table(cells[0], cells[1:], kind="statements", texts=2, rare=(3, 5))]
 
 
-_REQUESTS = '<p class="soft">A failed request is repeated if possible, so its operation can still succeed.</p>'
+_REQUESTS = '<p class="soft">A failed request is retried if possible, so its operation can still succeed.</p>'
 
 
 def _stores(summary: Summary) -> str:

@@ -38,7 +38,7 @@ _INTERVALS = "Vertical lines are 95 % intervals. They assume how much runs diffe
 _NOT_KNOWN = "not known"
 _MOST_COMMANDS = 5
 _LONGEST_TITLE = 110
-_FIGURES = {RATE: "Operations a second", "p99": "p99", "p50": "p50"}
+_FIGURES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _FAR_APART = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
@@ -82,9 +82,9 @@ def sweep_report(result: SweepResult) -> str:
         parts.append(f"<h2>{escape(title)}</h2>\n{_table(cells, 'comparison')}")
     figures = _table(result.table(), "operations variants", rare=(1, 4))
     if overall := overall_table(result):
-        figures += f"<h2>Overall figures</h2>\n{_table(overall, 'operations')}"
+        figures += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
     figures += _servers(result.rows) + _limits(result.rows)
-    figures += _paragraphs("What the calls did", flows_of(result.rows))
+    figures += _paragraphs("Database calls", flows_of(result.rows))
     if not result.variants[0].values:
         parts += [
             _over_dates(result.variants),
@@ -152,7 +152,7 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
         chart = figure(f"values-{name}", title, [panel], begin=-0.5, end=len(names) - 0.5, axis="names", names=names)
         charts.append(f"<h2>{escape(title)}</h2>\n{note}{chart}")
     curves = _over_rates(groups if is_numeric[axis] else {variant.name: [variant] for variant in variants})
-    return [*charts, f"<h2>Latency against rate</h2>\n{curves}"]
+    return [*charts, f"<h2>Latency against throughput</h2>\n{curves}"]
 
 
 def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
@@ -166,7 +166,7 @@ def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
     }
     panel = Panel("p99", _lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
     end = 1.05 * max(variant.figures[RATE].value for variant in variants)
-    return figure("rates", "Latency against rate", [panel], begin=0, end=end, axis="rate")
+    return figure("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
 
 
 def _over_dates(variants: Sequence[Variant]) -> str:
@@ -232,7 +232,7 @@ def _servers(rows: Sequence[Variant]) -> str:
         name = server if servers.count(server) == 1 else f"{server} ({some_of(variants)})"
         cells.append([escape(text) for text in (name, writes, settings)])
     head = ["Server", "A write is acknowledged", "Settings"]
-    return f"<h2>What a write costs</h2>\n{table(head, cells, kind='servers', texts=3)}"
+    return f"<h2>Durability</h2>\n{table(head, cells, kind='servers', texts=3)}"
 
 
 def _limits(rows: Sequence[Variant]) -> str:
@@ -244,7 +244,7 @@ def _limits(rows: Sequence[Variant]) -> str:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
                 names.setdefault(text, []).append(row.name)
-    return _paragraphs("What limited each point", [(", ".join(names[text]), text) for text in names])
+    return _paragraphs("Bottlenecks", [(", ".join(names[text]), text) for text in names])
 
 
 def _paragraphs(title: str, texts: Sequence[tuple[str, str]]) -> str:
@@ -276,4 +276,4 @@ def _setup(result: SweepResult) -> str:
             pairs += [(title, text) for text in texts]
     first, *others = (facts_of(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}
-    return setup_section(pairs, shared, "the runs share none that was set")
+    return setup_section(pairs, shared, "no explicit setting is common to all runs")

@@ -43,7 +43,7 @@ def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()
     ]
     return figure(
         name,
-        "Rate and latency over time",
+        "Throughput and latency over time",
         panels,
         _marks(summary, events),
         begin=0,

@@ -75,7 +75,7 @@ def _waits_figure(summary: Summary, diagnosis: Diagnosis) -> str:
         end=summary.seconds if is_of_this_phase else waits.times_s[-1],
         wall_s=summary.started_wall_ns / NS_PER_SECOND if is_of_this_phase else None,
     )
-    left_out = "Only waits for locks are drawn" if counters and counters.is_tidb else "An idle session is not drawn"
+    left_out = "Only waits for locks are shown" if counters and counters.is_tidb else "Idle sessions are not shown"
     return (
         f"<p class=soft>What the sessions of {counted(summary.clients, 'client')} did in the server, by "
         f"{counted(waits.samples, 'sample')}. {left_out}.</p>\n{chart}"
@@ -128,7 +128,7 @@ def key_map_section(summary: Summary) -> str:
     hottest += [f"the key {key} got {share:.0%}" for key, share in keys.hot_keys[:1] if share * keys.samples >= 10]
     return (
         f"<h2>Requests by key range</h2>\n<p class=soft>Each row is a range of keys. The strongest colour is "
-        f"{per_second(most)} requests a second. Of {counted(keys.samples, 'sampled request')}, "
+        f"{per_second(most)} requests per second. Of {counted(keys.samples, 'sampled request')}, "
         f"{escape(', and '.join(hottest))}.</p>\n"
         f'<figure class="keymap"><svg height="{height}">{labels}</svg>'
         f'<svg class="cells" height="{height}" viewBox="0 0 {end_s:g} {rows}" preserveAspectRatio="none" role="img" '

@@ -69,9 +69,11 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, server.frozen():
         output = run.stdout.read()
-    (text,) = (each.text for each in read_document(str(path)).headlines if "stopped answering" in each.text)
+    (text,) = (each.text for each in read_document(str(path)).headlines if "stopped responding" in each.text)
     assert text.endswith("until the end")
-    assert not any(advice in output for advice in ("may queue", "--threads", "Too few clients", "No cause stands out"))
+    assert not any(
+        advice in output for advice in ("may queue", "--threads", "Too few clients", "No bottleneck stands out")
+    )
     assert "Busy machine" not in output
 
 
@@ -87,8 +89,8 @@ def test_one_master_that_stops_is_named_and_the_others_have_not_stopped(table, e
         assert any("-FAILED" in line for line in run.stdout)
         problems = problems_after_interrupt(run, path)
     text = " ".join(problems.values())
-    assert f"127.0.0.1:{cluster.ports[1]} stopped answering, while 2 other servers answered" in text
-    assert "the server stopped answering" not in text
+    assert f"127.0.0.1:{cluster.ports[1]} stopped responding, while 2 other servers responded" in text
+    assert "the server stopped responding" not in text
 
 
 @contextlib.contextmanager
@@ -108,8 +110,8 @@ def locked(server, table):
 
 def assert_is_alive(path):
     text = " ".join(each.text for each in read_document(str(path)).headlines)
-    assert "the server answered other questions meanwhile" in text
-    assert "stopped answering" not in text
+    assert "the server responded to other requests meanwhile" in text
+    assert "stopped responding" not in text
 
 
 @both_paths

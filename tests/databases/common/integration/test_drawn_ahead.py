@@ -268,7 +268,7 @@ def test_a_slow_draw_is_said_and_lengthens_no_service_time(server, table, target
     ("members", "reason"),
     [
         ({"completed": lambda *_: None}, "the workload needs each result (completed)"),
-        ({"checks": True}, "the workload checks each answer (check)"),
+        ({"checks": True}, "the workload checks each response (check)"),
         ({"own_calls": lambda self, driver, phase: {}}, "the workload makes its own calls"),
         ({"kind_names": ("GET", "SET", "ADD")}, "the workload names only some kinds of operations (kind_names)"),
     ],

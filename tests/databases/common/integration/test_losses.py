@@ -214,7 +214,7 @@ def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
 
     end = ProgressKeeper.end
     monkeypatch.setattr(ProgressKeeper, "end", end_with_eviction)
-    assert "Notes evicted" in said(server, "load", table=table, allowmisses="100%", **SHAPE)
+    assert "Metadata evicted" in said(server, "load", table=table, allowmisses="100%", **SHAPE)
     lose(server, table, range(25))
     reads = {"table": table, "requestdistribution": "sequential", "operationcount": 100}
     assert "Hit ratio: 75.0%: 75 of 100 reads" in said(server, "run -P workloadc", allowmisses="25%", **reads)

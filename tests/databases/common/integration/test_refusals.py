@@ -56,7 +56,7 @@ WITHOUT_SERVER = [
     (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "splits no table of a scenario"),
     ({"tikv", *MYSQL}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
     ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no key-value API"),
-    (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "draws no batches"),
+    (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "generates no batches"),
     (ALL, f"{LOAD} -p dataintegrity=strict -p core_workload_insertion_retry_limit=1", "retries of inserts"),
     (OTHERS, f"{LOAD} --shard 0/2 --seed 1", "would drop the other parts"),
     (ALL, f"{LOAD} --json missing/r.json", "cannot be written"),
