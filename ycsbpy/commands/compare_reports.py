@@ -53,12 +53,16 @@ def compare(
     html_file: str | os.PathLike[str] | None = None,
     junit_file: str | os.PathLike[str] | None = None,
 ) -> ComparisonResult:
-    """Say whether new runs are faster or slower than old ones.
+    """Compare new runs with old runs to detect a regression.
 
-    Each side is a report's file, a folder of them, the result of ``run`` or ``capacity``, or a list of these. Only the
-    ``last`` old runs count. The result's ``exit_code`` is 5 if a change in ``fail_on`` is proven, such as
-    ``"p99 +20%"``, and with ``fail_inconclusive`` also if it is not excluded. Raises ``UsageError`` if the runs cannot
-    be compared.
+    - ``old``, ``new``: a JSON report's file, a folder of reports, a result of ``run`` or ``capacity``, or a list of
+      these.
+    - ``fail_on``: thresholds such as ``"p99 +20%"``. The result's ``exit_code`` is 5 if a regression beyond a threshold
+      is proven.
+    - ``fail_inconclusive``: also fail if such a regression cannot be ruled out.
+    - ``last``: use only this many of the latest old runs.
+
+    Raises ``UsageError`` if the runs cannot be compared.
     """
     conditions = conditions_of(fail_on)
     ours, theirs = list(read_reports(old, "old")), list(read_reports(new, "new"))
