@@ -9,6 +9,7 @@ from ycsbpy.databases.sql.statements.parsing import Place, find_marks, parse, re
 from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.shapes import Shapes
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,8 +31,8 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
     marks = len(set(parse(text, syntax).order))
     if marks != len(values):
         raise TypeError(
-            f"the statement has {marks} placeholders, but the values are {len(values)}; write $1, $2 and so on, not ? "
-            "or %s, and pass each value as an argument of its own"
+            f"the statement has {counted(marks, 'placeholder')}, but got {counted(len(values), 'value')}; "
+            "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
         )
     for value in values:
         if value is not None:
