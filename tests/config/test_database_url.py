@@ -61,6 +61,7 @@ def test_properties_add_to_a_url_and_do_not_override_it():
         "postgres://u:12/hunter@db/x",
         "mysql://u:hun?ter@db/x",
         "mysql://u:hunter/x",
+        "tidb://u:hunter@a:1,b:2/x",
         "redis://:hun%FFter@db",
         "mongodb://u:hun/ter@db",
         "postgres://u:hunter@db:99999/x",
@@ -115,6 +116,23 @@ def test_a_sweep_shows_its_urls_without_passwords(tmp_path):
         ("redis -p redis.cluster=true", "redis.mode=cluster"),
         ("mongodb -p mongodb.writeConcern=majority", "?w=majority"),
         ("mongodb -p mongodb.database=x", '"mongodb.db"'),
+        ("mysql://db/x?ssl_ca=f", '"mysql.sslrootcert"?'),
+        ("mysql://db/x?ssl_cert=f", '"mysql.sslcert"?'),
+        ("mysql://db/x?useSSL=true", '"mysql.sslmode"?'),
+        ("tidb://db/x?ssl_verify_identity=true", '"mysql.sslmode"?'),
+        ("postgres://db/x?sslca=f", '"pg.sslrootcert"?'),
+        ("rediss://db?ssl_ca_certs=f", '"redis.tls_ca"?'),
+        ("rediss://db?ssl_keyfile=f", '"redis.tls_key"?'),
+        ("etcd -p etcd.ca_file=f", '"etcd.cacert_file"?'),
+        ("mongodb -p mongodb.ssl_ca=f", '"mongodb.tls_ca_file"?'),
+        ("tidb://root@a:4000,b:4000/db", "-p tidb.instances="),
+        ("mysql://a,[::1]/db", "-p tidb.instances="),
+        *[
+            (f"memory -p {name}", "write -P")
+            for name in ("workloada", "workloads/workloadb", "tpcc", "oltp_read_only", "shop.py", "commented")
+        ],
+        ("memory -P recordcount=5", "write -p"),
+        ("memory -p report=r.html", "write --report"),
         ("memory -P commented", "commented:1: ;recordcount: unknown property; a comment begins with #"),
     ],
 )
@@ -124,3 +142,21 @@ def test_the_names_of_other_tools_get_a_hint(tmp_path, monkeypatch, words, hint)
     done = CliRunner().invoke(app, f"run {words} -P workloada --dry-run")
     assert done.exit_code == 2
     assert hint in done.output
+
+
+@pytest.mark.parametrize("workload", ["workloada", "economy"])
+@pytest.mark.parametrize(
+    ("keyword", "hint"),
+    [
+        ("report", "save="),
+        ("json_path", "save="),
+        ("url", "database="),
+        ("databse", "database="),
+        ("props", "properties="),
+        ("baseline", "ycsbpy.run"),
+        ("exportr", '"exporter"'),
+    ],
+)
+def test_a_wrong_keyword_in_python_gets_a_hint(workload, keyword, hint):
+    with pytest.raises(UsageError, match=hint):
+        ycsbpy.load(workload, database="memory", **{keyword: "x"})

@@ -25,8 +25,14 @@ from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
-from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, shipped_models, shipped_workload, shipped_workloads
-from ycsbpy.config.unknown_names import Misnomer, hint_for
+from ycsbpy.config.shipped_workloads import (
+    SYSBENCH_TESTS,
+    is_script,
+    shipped_models,
+    shipped_workload,
+    shipped_workloads,
+)
+from ycsbpy.config.unknown_names import Misnomer, hint_for, hint_for_argument
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
@@ -406,7 +412,15 @@ def _find_file(name: str) -> tuple[Path, str]:
     )
     if os.path.isfile(f"{name}.py"):  # noqa: PTH113  it raises nothing
         hint = f'; did you mean "{shown_name}.py"?'
+    elif "=" in name:
+        hint = "; to set a property, write -p"
     raise UsageError(f"{place} {shown_name}: no such file, and no built-in workload of that name{hint}")
+
+
+def _names_workload(name: str) -> bool:
+    """Whether this looks like a value for ``-P``."""
+    is_built_in = name.removeprefix("workloads/") in shipped_workloads()
+    return is_built_in or is_script(name) or os.path.isfile(name)  # noqa: PTH113  it raises nothing
 
 
 def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
@@ -414,6 +428,8 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
         name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
         place = _place(override, "-p")
+        if not equals and _names_workload(name):  # not quoted, because -ptpcc can also be a MySQL password
+            raise UsageError(f"{place}: write name=value; for a workload, a scenario or a property file, write -P")
         if not equals or not name:
             raise UsageError(f'{place} "{printable(masked_unless_name(override))}": write name=value')
         yield _Written(name, text, place, Rank.OPTION)
@@ -550,6 +566,8 @@ def _unknown_property(
     """Raise the error for an unknown property, or return it as a warning."""
     name = printable(item.name)
     hint = hint_for(name, table, extra) if with_hint or not lenient else ""
+    if item.where == _ARGUMENT:
+        hint = hint_for_argument(name) or hint
     if not hint and not lenient and (item.rank is Rank.FILE or item.where == IN_URL):  # it may serve other programs too
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.where)

@@ -13,7 +13,7 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Misnomer", "hint_for", "meant_property"]
+__all__ = ["Misnomer", "hint_for", "hint_for_argument", "meant_property"]
 
 _OTHER_WORDS = {
     "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
@@ -44,6 +44,25 @@ _OTHER_ENDINGS = {
     "tls": ("sslmode",),
     "timeout": ("read_timeout",),
 }
+_TLS_ENDINGS = {
+    "(ssl|tls)?(ca|cacerts?|rootcert)(file|path)?": ("sslrootcert", "tls_ca", "tls_ca_file", "cacert_file"),
+    "(ssl|tls)?cert(file|path)?": ("sslcert", "tls_cert", "cert_file"),
+    "(ssl|tls)?key(file|path)?": ("sslkey", "tls_key", "key_file"),
+    "(use|require)(ssl|tls)|(ssl|tls)mode": ("sslmode", "tls"),
+    "ssl(disabled|verify.*)": ("sslmode",),
+}
+"""Patterns for the TLS options of other clients, without separators, and what our databases call these options.
+Similar spelling is no guide here: ``ssl_ca`` is closer to ``sslcert`` than to ``sslrootcert``."""
+_PYTHON_ARGUMENTS = {
+    "save": ("report", "json", "html", "out", "output"),
+    "database": ("db", "url", "uri", "dsn"),
+    "files": ("propertyfile", "scenario", "script"),
+    "properties": ("prop", "props", "property", "parameters", "params"),
+    "workers": ("processes",),
+    "baseline": (),
+    "fail_on": (),
+}
+"""Arguments of ``ycsbpy.run`` that are not properties, with the flags and other words that users try for them."""
 _IN_JAVA_YCSB = {
     "db.driver": "leave it out, because the database's name selects the driver",
     "db.batchsize": "write batch.size",
@@ -64,14 +83,24 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
     similar spellings. ``extra`` is the argument of ``load_config``."""
     if name.startswith((";", "//", "[")):
         return "; a comment begins with #"
-    if name == "workers":  # only scenarios have it as a property
-        return "; write --workers"
+    if name in ("workers", "report", "json", "baseline", "junit"):  # only scenarios have the property workers
+        return f"; write --{name}"
     if hint := _hint_for_database(name.lower(), table, extra):
         return hint
     if meant := meant_property(name, table):
         return f'; did you mean "{meant}"?'
     known = [entry.name for entry in table.values() if not entry.name.endswith(".*")]
     return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_LEAST_SIMILARITY))
+
+
+def hint_for_argument(name: str) -> str:
+    """The hint for an unknown keyword in Python that stands for another argument, or an empty string."""
+    if name in (*_PYTHON_ARGUMENTS, "junit"):
+        return f"; {name}= is an argument of some functions, such as ycsbpy.run"
+    for argument, words in _PYTHON_ARGUMENTS.items():
+        if get_close_matches(_plain(name.lower()).removesuffix("path"), (argument, *words), cutoff=_TYPO_SIMILARITY):
+            return f"; did you mean {argument}=?"
+    return ""
 
 
 def meant_property(name: str, table: Mapping[str, Property]) -> str:
@@ -100,7 +129,7 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
     for entry in extra:
         if isinstance(entry, Misnomer) and entry.name == f"{prefix}.{ending}":
             return f"; {entry.meaning}"
-    for meant in (f"{prefix}.{each}" for each in (ending, *_OTHER_ENDINGS.get(ending, ()))):
+    for meant in (f"{prefix}.{each}" for each in (ending, *_other_endings(ending))):
         if meant in table:
             return f'; did you mean "{meant}"?'
     if ending in ("url", "uri", "dsn") and (is_jdbc or prefix in own_prefixes):
@@ -109,6 +138,14 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
     if may_be_variable and not get_close_matches(name, table, cutoff=_TYPO_SIMILARITY):
         return f"; a session variable is set with -p {prefix}.session.NAME=VALUE"
     return ""
+
+
+def _other_endings(ending: str) -> tuple[str, ...]:
+    """What our databases may call an option of another client, without their prefix."""
+    for pattern, endings in _TLS_ENDINGS.items():
+        if re.fullmatch(pattern, _plain(ending)):
+            return endings
+    return _OTHER_ENDINGS.get(ending, ())
 
 
 def _plain(name: str) -> str:

@@ -8,7 +8,9 @@ from processes import reserved_port
 
 from ycsbpy.cli import complete_words
 from ycsbpy.cli.app import app
-from ycsbpy.config import make_config
+from ycsbpy.config import load_config, make_config
+from ycsbpy.databases.mysql.driver import _Mysql
+from ycsbpy.databases.mysql.login import with_remedy
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.ops import Outcome
 
@@ -177,3 +179,10 @@ def test_the_properties_of_a_driver_are_listed_and_completed():
     assert "pg.sslmode" in CliRunner().invoke(app, "properties cockroach").stdout
     assert "round-robin" in CliRunner().invoke(app, "properties tidb.instances").stdout
     assert [item.value for item in complete_words.properties(None, None, "mysql.po")] == ["mysql.port="]
+
+
+def test_mysql_with_require_secure_transport_gets_a_hint():
+    dialect = _Mysql(load_config(extra=driver_properties("mysql")))
+    error = Exception(3159, "Connections using insecure transport are prohibited.")
+    assert "mysql.sslmode=require" in with_remedy(error, dialect, "9.0.0", offers_tls=True)
+    assert not with_remedy(Exception(1045, "Access denied"), dialect, "9.0.0", offers_tls=False)

@@ -223,7 +223,11 @@ class MongoConnector(Connector[AsyncClientSession]):
             self._open.clear()
 
     def why_not(self, error: Exception) -> str:
-        return reason_of(error)
+        reason = reason_of(error)
+        was_closed = re.search("connection (closed|reset)", reason, re.IGNORECASE)
+        if was_closed and self.reveals_tls() and self.pymongo_tls() is None:
+            return f"{reason}; if the server requires TLS, add tls=true to mongodb.url"
+        return reason
 
 
 def _written_options(config: Config) -> list[str]:

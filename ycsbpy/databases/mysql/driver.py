@@ -152,9 +152,10 @@ class _Mysql(Dialect):
         try:
             await library.connect()
         except (MySQLError, RuntimeError) as error:
-            if self.tls is not None and not getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL:
+            offers_tls = bool(getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL)
+            if self.tls is not None and not offers_tls:
                 raise NoTlsError from error
-            if message := with_remedy(error, self, getattr(library, "server_version", "")):
+            if message := with_remedy(error, self, getattr(library, "server_version", ""), offers_tls=offers_tls):
                 raise ConnectionError(message) from None
             raise
         connection = MysqlConnection(library, host, port)

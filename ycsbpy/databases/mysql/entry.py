@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.config import IN_URL
 from ycsbpy.databases.sql.urls import read_url
 from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -17,7 +19,10 @@ _VARIABLES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "tr
 
 
 def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
-    values = read_url(url, [url.address])
+    addresses = url.address.split(",")
+    values = read_url(url, addresses)
+    if len(addresses) > 1:
+        raise UsageError(f"{IN_URL}: takes only one host; for several, add -p tidb.instances=HOST:PORT,HOST:PORT")
     return {f"session.{name}" if name.startswith(_VARIABLES) else name: value for name, value in values.items()}
 
 

@@ -28,6 +28,7 @@ _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT
 _UTF8MB4, _LONGEST_PACKET = 45, 1 << 30
 _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
 _IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
+_SECURE_TRANSPORT_REQUIRED = 3159
 _TWO_BYTES_OF_LENGTH = b"\xfc"
 _NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
 _SCRAMBLES = {_NATIVE: native_proof, _SHA2: sha2_proof}
@@ -114,7 +115,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
     return session_name(await packets.short_text(who_am_i), number) if who_am_i else None
 
 
-def with_remedy(error: Exception, dialect: Dialect, server_version: str) -> str:
+def with_remedy(error: Exception, dialect: Dialect, server_version: str, *, offers_tls: bool) -> str:
     """The message for a failed login of asyncmy, if its own message hides the remedy; otherwise empty."""
     if "pynacl" in str(error):
         return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
@@ -124,6 +125,11 @@ def with_remedy(error: Exception, dialect: Dialect, server_version: str) -> str:
         return (
             f"{dialect.message(error)}; a user with caching_sha2_password needs TLS in TiDB: set mysql.sslmode=require"
         )
+    if error.args[:1] == (_SECURE_TRANSPORT_REQUIRED,):
+        return f"{dialect.message(error).rstrip('.')}; set mysql.sslmode=require"
+    if is_denied and offers_tls and dialect.tls is None and not dialect.socket:
+        # An account with REQUIRE SSL gets the same error as a wrong password.
+        return f"{dialect.message(error)}; if the server requires TLS for this user, set mysql.sslmode=require"
     return ""
 
 

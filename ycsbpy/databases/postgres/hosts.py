@@ -107,4 +107,7 @@ class Hosts:
             else:
                 self._uses_tls[server], self.latest = uses_tls, attempt
                 return connection
-        raise ConnectionError("; ".join(refusals))
+        reason = "; ".join(refusals)
+        if not any(order) and not server.socket and "pg_hba.conf" in reason:
+            reason += "; if the server requires TLS, set pg.sslmode=require"
+        raise ConnectionError(reason)

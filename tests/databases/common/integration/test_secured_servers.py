@@ -2,8 +2,11 @@
 
 import pytest
 from serverkit import invoke
-from servers import PASSWORD, MariaDB, PostgreSQL
+from servers import PASSWORD, MariaDB, MongoDB, PostgreSQL
 from shared_servers import on
+
+import ycsbpy
+from ycsbpy.errors import ClusterError
 
 pytestmark = pytest.mark.long
 
@@ -32,3 +35,14 @@ def test_a_certificate_of_another_authority_is_refused(secured, table):
 def test_sslmode_prefer_uses_the_tls_that_a_server_has(secured, table):
     """The server lets this user in only with TLS."""
     invoke(secured, "load", table=table, recordcount=1, **{f"{secured.database}.sslmode": "prefer"})
+
+
+@on(MariaDB, PostgreSQL, MongoDB, fixture="secured")
+def test_a_server_that_requires_tls_gets_a_hint(secured, table):
+    plain = {name: value for name, value in secured.properties.items() if "ssl" not in name and "tls" not in name}
+    if secured.database == "mongodb":
+        plain["mongodb.url"], hint = f"mongodb://{secured.address}", "add tls=true"
+    else:
+        plain[f"{secured.database}.sslmode"], hint = "disable", f"set {secured.database}.sslmode=require"
+    with pytest.raises(ClusterError, match=hint):
+        ycsbpy.load(database=secured.database, properties=plain | secured.impatient, table=table, recordcount=1)
