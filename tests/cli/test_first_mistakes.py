@@ -10,6 +10,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.cli.cmd_playground import _notify
 from ycsbpy.cli.echo import fitted
 
 
@@ -36,6 +37,12 @@ def last_line(arguments, exit_code=2):
         ("run memory --events 5", "; write -p operationcount=N"),
         ("run memory --table-size 5", "; write -p recordcount=…"),
         ("run memory --pgsql-host db1", "or TiKV by --pd"),
+        ("run memory -T 100", "for go-tpc's -T, write --threads N; for pgbench's -T, write --duration TIME"),
+        ("run mysql -P tpcc -D test", "or TiKV by --pd"),
+        ("run mysql --driver mysql", "or TiKV by --pd"),
+        ("run mysql --timeout 5", "No such option '--timeout'"),
+        ("run tikv --timeout 5", "; write -p tikv.timeout=…"),
+        ("capacity memory --rate 5", "; write --max-rate OPS"),
         ("top --host db1", "; write --pd HOST:PORT"),
         ("verify data memory --clients 5", "; write --threads N"),
         ("run memory --thraeds 5", '; did you mean "--threads"?'),
@@ -59,6 +66,41 @@ def last_line(arguments, exit_code=2):
 )
 def test_the_hint_is_our_word_or_nothing(arguments, ending):
     assert last_line(arguments).endswith(ending)
+
+
+@pytest.mark.parametrize(
+    ("scenario", "flag", "hint", "value"),
+    [
+        ("tpcc", "-T 100", "--threads ", "100"),
+        ("tpcb", "-T 100", "--duration ", "100"),
+        ("tpcc", "--scale=10", "-p warehouses=", "10"),
+        ("tpcb", "-s 10", "-p recordcount=", "1000000"),
+        ("tpcb", "-S", "-p test=select_only", ""),
+        ("tpcc", "--count 5", "-p operationcount=", "5"),
+        ("tpcc", "--weight 45,43,4,4,4", "-p weight.", "payment=43"),
+        ("oltp", "--tables=2", "-p tables=", "2"),
+        ("oltp", "--mysql-ignore-errors=all", "--allow-errors ", "100%"),
+    ],
+)
+def test_the_hint_for_a_flag_of_a_peer_works_with_the_scenario(scenario, flag, hint, value):
+    assert f"; write {hint}" in last_line(f"run mysql -P {scenario} {flag}")
+    done = CliRunner().invoke(app, f"run mysql -P {scenario} -p mysql.socket=none --dry-run {hint}{value}")
+    assert done.exit_code == 0, done.output
+    assert "warning" not in done.output
+
+
+@pytest.mark.parametrize(
+    ("flags", "warns"), [("--duration 0", True), ("--duration 0 -p operationcount=5", False), ("", False)]
+)
+def test_a_duration_of_0_says_how_to_run_longer(flags, warns):
+    done = CliRunner().invoke(app, f"run memory -P workloadc {flags}")
+    assert (done.exit_code, "--duration 24h" in done.stderr) == (0, warns)
+
+
+def test_the_messages_of_a_playground_fit_the_terminal(monkeypatch, capfd):
+    monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((20, 24)))
+    _notify("Playground t1 runs in the background.")
+    assert capfd.readouterr().out == "Playground t1 runs\n  in the background.\n"
 
 
 @pytest.mark.parametrize("command", ["", "run", "verify data"])

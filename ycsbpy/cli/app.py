@@ -133,6 +133,7 @@ class LazyGroup(click.Group):
     def invoke(self, ctx: click.Context) -> Any:
         from ycsbpy.processes.memory_limit import memory_errors_in_one_line
 
+        arguments = tuple(ctx.args)  # click empties the list
         try:
             with memory_errors_in_one_line(), _missing_build_in_one_line():
                 return super().invoke(ctx)
@@ -143,7 +144,7 @@ class LazyGroup(click.Group):
 
             if type(error).show is not click.UsageError.show:  # it stands for the help of a group
                 raise
-            raise ShownUsageError(with_hint(error)) from None
+            raise ShownUsageError(with_hint(error, arguments)) from None
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
             raise ShownError(Interrupted("interrupted")) from None
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
+import sys
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -12,6 +13,7 @@ import click
 
 from ycsbpy.cli import complete_words
 from ycsbpy.cli.columns import columns
+from ycsbpy.cli.echo import fitted, say
 from ycsbpy.cli.options import playground_options
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster import statedir
@@ -90,7 +92,7 @@ def _background(spec: Spec) -> None:
 
 def _notify(line: str) -> None:
     with contextlib.suppress(OSError, ValueError):  # continue even if nobody reads the output any more
-        click.echo(line)
+        click.echo(fitted(line, sys.stdout))
 
 
 tag_option = click.option(
@@ -153,7 +155,7 @@ def display(ctx: click.Context, verbose: bool, as_json: bool, tag: str) -> None:
     else:
         click.echo("\n".join(display_lines(shown, verbose=verbose)))
         if shown.problem and verbose:
-            click.echo(f"ycsbpy: {shown.problem}", err=True)
+            say(f"ycsbpy: {shown.problem}")
 
 
 @playground.command()

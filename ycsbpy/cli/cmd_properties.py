@@ -105,10 +105,11 @@ def _whole(entry: Property) -> list[str]:
         ("no effect", entry.ignored),
         ("example", f"{entry.name}={entry.example}" if entry.example else ""),
     ]
-    lines = [entry.name, *textwrap.wrap(entry.meaning, WIDTH)]
+    width = min(WIDTH, shutil.get_terminal_size().columns) if sys.stdout.isatty() else WIDTH
+    lines = [entry.name, *textwrap.wrap(entry.meaning, width)]
     for title, text in facts:
         if text:
-            lines += textwrap.wrap(text, WIDTH, initial_indent=f"  {title:<10}", subsequent_indent=" " * 12)
+            lines += textwrap.wrap(text, width, initial_indent=f"  {title:<10}", subsequent_indent=" " * 12)
     return lines
 
 

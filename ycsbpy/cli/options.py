@@ -296,7 +296,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--slo",
         cls=WordsOption,
         multiple=True,
-        metavar="OBJECTIVE",
+        metavar="SLO",
         help="An SLO, such as 'READ.p99<5ms', 'errors<0.1%' or 'rate>=99%' of the target. Exit code 5 if it is "
         "missed. Can be repeated.",
     )

@@ -1,6 +1,6 @@
 """Says what to write for a command, a flag or an argument that ycsbpy does not have.
 
-People arrive with the words of pgbench, sysbench, memtier_benchmark and k6. The words for properties are in
+People arrive with the words of pgbench, sysbench, go-tpc, memtier_benchmark and k6. The words for properties are in
 ``config/unknown_names.py``, where the library uses them too; here are those that only a command line has. A hint is an
 ending for a message, such as ``"; write --target OPS"``, and is empty if nothing is likely to be meant.
 """
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import difflib
 import re
+from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 import click
@@ -34,8 +35,10 @@ _COMMANDS = {
 _URL = "URL"
 _FLAGS = {
     "--threads": "-c --connections",
-    "--duration": "-T",
-    "--target": "-R",
+    "--target": "-R --tx-rate",
+    "--allow-errors": "--mysql-ignore-errors --ignore-error",
+    "--check": "--check-all",
+    "--metrics-listen": "--metrics-addr",
     "--workers": "-j --jobs --processes",
     "--interval": "--progress --report-interval",
     "--seed": "--random-seed --rand-seed",
@@ -43,19 +46,39 @@ _FLAGS = {
     "--report": "--html",
     "--json": "-o --out --output --summary-export --json-out-file",
     "-P": "-f -b --file --script --builtin --workload --scenario",
-    "-p NAME=VALUE": "-D --define --property",
-    "-p operationcount=N": "-t --events",
-    "-p tables=N": "--tables",
-    "-p warehouses=N": "--warehouses",
-    "-p test=select_only": "-S --select-only",
+    "-p NAME=VALUE": "--define --property",
+    "-p operationcount=N": "--events --max-requests --count",
+    "-p warehouses=N with -P tpcc": "--warehouses",
+    "-p test=select_only with -P tpcb": "--select-only",
+    "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server",
+    _URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server "
+    "--driver",
 }
 """What we have, and the flags of other tools for it. A letter is here only if the tools agree on its meaning."""
+_FLAGS_BY_SCENARIO = {
+    "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _URL: "-d -D"},
+    "tpcb": {
+        "--duration": "-T",
+        "-p recordcount=N with 100000 times the scale": "-s --scale",
+        "-p operationcount=N with the total of all clients": "-t --transactions",
+        "-p test=select_only": "-S --select-only",
+    },
+}
+"""The flags whose meaning follows from the scenario: go-tpc's and sysbench-tpcc's for tpcc, and pgbench's for tpcb."""
+_AMBIGUOUS = {
+    "-T": {"go-tpc": "--threads", "pgbench": "--duration"},
+    "-t": {"pgbench": "-p operationcount=N with the total of all clients"},
+    "-D": {"pgbench": "-p NAME=VALUE"},
+    "-S": {"pgbench": "-p test=select_only with -P tpcb"},
+}
+"""Letters on which the tools disagree. Their hints say for which tool they hold."""
+_IN_CAPACITY = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
+"""What replaces the settings that a capacity search chooses itself."""
 _OF_CONNECTION = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
 _OF_OLTP = re.compile(
     r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"
-    r"|(simple|sum|order|distinct|number_of)_ranges|(non_)?index_updates|delete_inserts|random_points|delta"
+    r"|(simple|sum|order|distinct|number_of)_ranges|(non_)?index_updates|delete_inserts|random_points|delta|tables"
 )
 """The options of sysbench that are parameters of the model ``oltp``."""
 _EXTRA_ARGUMENTS = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
@@ -72,34 +95,60 @@ def command_hint(word: str, commands: Collection[str]) -> str:
     return _spelling_hint(word.lower(), commands)
 
 
-def with_hint(error: click.UsageError) -> click.UsageError:
-    """An error of click's parser with our hint in place of click's guess."""
+def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.UsageError:
+    """An error of click's parser with our hint in place of click's guess. ``arguments`` follow the command."""
     if error.ctx is None:
         return error
     command = error.ctx.command
     if isinstance(error, click.NoSuchOption):
         flag = error.option_name
-        return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command)}", error.ctx)
+        return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command, arguments)}", error.ctx)
     extra = _EXTRA_ARGUMENTS.fullmatch(error.message)
     if extra is not None and "-P" in _usages(command):
         return click.UsageError(error.message + (_argument_hint(extra[1]) or _space_hint(error.ctx)), error.ctx)
     return error
 
 
-def _flag_hint(flag: str, command: click.Command) -> str:
+def _flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
     usages = _usages(command)
-    meant = next((ours for ours, others in _FLAGS.items() if flag in others.split()), "")
-    if meant == _URL or _OF_CONNECTION.fullmatch(flag):
+    meant = _our_spelling(flag, arguments)
+    if meant == _URL:
         return _connection_hint(usages)
+    if usage := _usage_in(command, meant):
+        return f"; write {usage}"
+    if flag.startswith("--"):
+        return _spelling_hint(flag, [known for known in usages if known.startswith("--")])
+    by_tool = {tool: _usage_in(command, ours) for tool, ours in _AMBIGUOUS.get(flag, {}).items()}
+    return "".join(f"; for {tool}'s {flag}, write {usage}" for tool, usage in by_tool.items() if usage)
+
+
+def _our_spelling(flag: str, arguments: Collection[str]) -> str:
+    """Our flag or property for another tool's flag, given the scenario and database in the arguments; or nothing."""
+    workloads = {PurePath(word.removeprefix("-P").removeprefix("--property-file=")).stem for word in arguments}
+    of_scenario = [flags for scenario, flags in _FLAGS_BY_SCENARIO.items() if scenario in workloads]
+    for flags in (*of_scenario, _FLAGS):
+        for ours, others in flags.items():
+            if flag.replace("_", "-") in others.split():
+                return ours
+    if _OF_CONNECTION.fullmatch(flag):
+        return _URL
     if _OF_OLTP.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
-        meant = f"-p {parameter}=… with -P oltp"
-    if not meant and (entry := PROPERTY_TABLE.get(meant_property(flag.lstrip("-"), PROPERTY_TABLE))):
-        meant = entry.flag or f"-p {entry.name}=…"
-    if meant.partition(" ")[0] in usages:
-        return f"; write {usages.get(meant, meant)}"
-    if not flag.startswith("--"):
+        return f"-p {parameter}=… with -P oltp"
+    entry = PROPERTY_TABLE.get(meant_property(flag.lstrip("-"), PROPERTY_TABLE))
+    is_other_database = any(_is_database(word) and not word.startswith("tikv") for word in arguments)
+    if entry is None or (entry.name.startswith("tikv.") and is_other_database):
         return ""
-    return _spelling_hint(flag, [known for known in usages if known.startswith("--")])
+    return entry.flag or f"-p {entry.name}=…"
+
+
+def _usage_in(command: click.Command, ours: str) -> str:
+    """How to write one of our flags or properties for a command; empty if the command does not take it."""
+    if command.name == "capacity":
+        ours = _IN_CAPACITY.get(ours.partition("=")[0], ours)
+    usages = _usages(command)
+    if ours.partition(" ")[0] not in usages:
+        return ""
+    return usages.get(ours, ours)
 
 
 def _connection_hint(usages: Collection[str]) -> str:

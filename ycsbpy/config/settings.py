@@ -225,7 +225,7 @@ class RunSettings:
         warnings += [*latency_warnings, *_warnings_without_effect(config, paced=paced)]
         if command == "run":
             _check_mix(config)
-            warnings += _mix_warnings(config)
+            warnings += [*_mix_warnings(config), *_duration_warnings(config, operations)]
             _check_batches(config)
             _check_misses(config)
         return cls(
@@ -629,6 +629,15 @@ def _mix_warnings(config: Config) -> list[str]:
     by_default = [name for name in shares if shares[name] and not config.was_set(name)]
     hint = f" ({', '.join(_value_and_origin(config, name) for name in by_default)})" if by_default else ""
     return [f"proportions sum to {total:.6g}{hint} and are scaled to 1: {mix}"]
+
+
+def _duration_warnings(config: Config, operations: int | None) -> list[str]:
+    """A warning for ``--duration 0``, with which users of sysbench expect an endless run."""
+    is_zero = config.rank("maxexecutiontime") is Rank.FLAG and config.number("maxexecutiontime") == 0
+    if not is_zero or operations is None or config.rank("operationcount") > Rank.FILE:
+        return []
+    advice = "to run until Ctrl-C, set a long duration, such as --duration 24h"
+    return [f"with a duration of 0, the run ends after the workload's operationcount of {operations:,}; {advice}"]
 
 
 def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
