@@ -340,7 +340,8 @@ def test_only_the_shipped_models_need_not_opt_in(monkeypatch, tmp_path):
         ({"clients": 1}, 4, "--threads 4"),
         ({"clients": 8, "allows_workers": False}, 4, "cannot divide"),
         ({"clients": 8}, 1, "more cores"),
-        ({"clients": 8, "shard": Shard(1, 4)}, 4, "these 4 processes"),
+        ({"clients": 8, "shard": Shard(1, 4)}, 8, "these 4 processes"),
+        ({"clients": 8, "shard": Shard(1, 4)}, 4, "more cores"),
     ],
 )
 def test_auto_is_advised_where_it_helps(plan, cores, advice, monkeypatch):

@@ -1,11 +1,13 @@
 """A server that stops answering is no queue, and no lack of clients. On a virtual clock."""
 
+import platform
 from dataclasses import replace
 
 import pytest
 from phasekit import MS, OK, SECOND, go, taking
 
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_facts import Counters, Probe
 from ycsbpy.measure.silences import no_answers
@@ -144,7 +146,18 @@ def test_a_busy_machine_is_shown_beside_too_few_clients():
             assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
 
 
-def test_only_clients_in_python_are_advised_to_use_workers():
+@pytest.mark.parametrize(("engine", "more"), [("python", "processes"), ("native", "threads")])
+@pytest.mark.parametrize(("cores", "is_local", "helps"), [(2, True, False), (4, True, True), (2, False, True)])
+def test_more_workers_or_threads_need_free_cores(engine, more, cores, is_local, helps, monkeypatch):
+    monkeypatch.setattr("ycsbpy.runner.run_problems.usable_cores", lambda: cores)
+    load = ClientLoad(1, 0.95, 0.0)
+    worker = LoadGenerator("0/2", platform.node() if is_local else "elsewhere", 1000, 1, load)
+    summary = replace(frozen(99, 99), engine=engine, client_load=load, load_generators=(worker, worker))
+    assert (more in cpu_advice(summary)) == helps
+
+
+def test_only_clients_in_python_are_advised_to_use_workers(monkeypatch):
+    monkeypatch.setattr("ycsbpy.runner.run_problems.usable_cores", lambda: 4)
     summary = frozen(99, 99)
     assert "--workers" in cpu_advice(summary)
     for load, advice in ((ClientLoad(1, 0.95, 0.0), "native.threads"), (ClientLoad(2, 0.5, 0.5), "more cores")):

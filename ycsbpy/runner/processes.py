@@ -50,7 +50,7 @@ def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
 def advice_on_processes(plan: PhasePlan, *, shares_data: bool) -> str:
     """What helps if Python has delayed a phase. ``shares_data`` is False if each process has its own database."""
     if not plan.shard.is_whole:
-        return f"use more than these {plan.shard.count} processes, each with a core of its own"
+        return _advice_for_shards(plan.shard.count)
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"
     if most_processes() == 1:
@@ -60,3 +60,9 @@ def advice_on_processes(plan: PhasePlan, *, shares_data: bool) -> str:
     if shares_data and useful_processes(plan) > 1:
         return "use more processes with --workers auto"
     return "use more processes with --workers N (--workers auto would take only one here)"
+
+
+def _advice_for_shards(count: int) -> str:
+    if count >= most_processes():
+        return "use a machine with more cores, or more machines"
+    return f"use more than these {count} processes, each with a core of its own"

@@ -5,6 +5,7 @@ The problems are derived from the plan and the summary only, so they are the sam
 
 from __future__ import annotations
 
+import platform
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -28,6 +29,7 @@ from ycsbpy.measure.problems import (
 from ycsbpy.measure.silences import no_answers, silent_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
+from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
 from ycsbpy.runner.contention import contention
@@ -406,6 +408,8 @@ def client_is_limit(summary: Summary) -> bool:
 def cpu_advice(summary: Summary) -> str:
     """What to give a client that had no CPU time left. The native engine needs no more processes to use all cores,
     unless it waits for Python to draw."""
+    if _uses_all_cores(summary):
+        return "a machine with more cores, or more machines"
     if summary.engine != "native" or _is_delayed_by_python(summary):
         if summary.load_generators:
             return f"more than these {len(summary.load_generators)} processes, each with a core of its own"
@@ -414,6 +418,16 @@ def cpu_advice(summary: Summary) -> str:
     if load is not None and load.waiting < WAITING_SHARE:
         return "more threads (native.threads), each with a core"
     return "more cores or a machine of its own"
+
+
+def _uses_all_cores(summary: Summary) -> bool:
+    """Whether the client has a thread for each core of this machine, so that more workers or threads cannot help."""
+    loads = [summary.client_load]
+    if summary.load_generators:
+        loads = [one.load for one in summary.load_generators if one.host == platform.node()]
+    if summary.engine != "native" or _is_delayed_by_python(summary):  # Python uses one core in each process
+        return len(loads) >= usable_cores()
+    return sum(load.threads for load in loads if load is not None) >= usable_cores()
 
 
 def _is_delayed_by_python(summary: Summary) -> bool:
