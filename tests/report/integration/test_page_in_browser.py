@@ -97,6 +97,8 @@ def test_reading_values_zooming_and_hiding(address: str) -> None:
             begin, end = await tab.evaluate("charts.get('time').range")
             assert 40 < begin < end < 80
             assert (await tab.evaluate(KEYS))[0] != before[0]  # the values at the pointer
+            separator = "getComputedStyle(document.querySelector('#time .keys b'), '::before').content"
+            assert await tab.evaluate(separator) == '": "'  # a name such as "store 1" must not run into its value
             await tab.evaluate("document.querySelector('#time .plots').focus()")
             await tab.press("Escape")
             assert await tab.evaluate("charts.get('time').range") == [0, 120]

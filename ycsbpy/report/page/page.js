@@ -276,7 +276,7 @@ class Chart {
         .map(
           (line, place) =>
             `<button type="button" aria-pressed="true" data-panel="${index}" data-line="${place}" title="Hide or show">` +
-            `<i class="swatch ${escaped(line.colour)}"></i>${escaped(line.name)} <b></b></button>`,
+            `<i class="swatch ${escaped(line.colour)}"></i>${escaped(line.name)}<b></b></button>`,
         )
         .join("");
     plots.innerHTML =
