@@ -17,6 +17,7 @@ from ycsbpy.errors import ClusterError, NoClusterError
 from ycsbpy.jobs import existing_table
 from ycsbpy.jobs.conclusion import with_advice
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.tables.description import completed, description_of
 
@@ -107,3 +108,7 @@ def test_only_a_load_that_can_continue_says_so(database: str, kind: str, missing
     phase = replace(document.phases[0], accounting=accounting)
     document = replace(document, phases=(phase,), cluster={"kind": kind}, warnings=())
     assert any("--resume" in text for text in with_advice(job, document).warnings) == is_said
+
+    rejected = replace(phase, errors=(ErrorCount("add", "FAILED", "dup_entry", 5, is_mistake=True),))
+    warnings = with_advice(job, replace(document, phases=(rejected,))).warnings
+    assert any("correct the scenario" in text for text in warnings) == is_said

@@ -43,7 +43,7 @@ __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", 
 
 
 _NO_WORKLOADS = {
-    ".sql": 'a few lines of Python run it: see "A file of statements" in docs/own-statements.md',
+    ".sql": 'a few lines of Python run it: see "Run an SQL file" in docs/own-statements.md',
     ".js": "docs/coming-from-pgbench.md shows how to translate a script",
     ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from-sysbench.md to translate a script",
     ".jsonl": "ycsbpy replay runs a trace",

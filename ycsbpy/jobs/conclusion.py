@@ -31,7 +31,6 @@ __all__ = ["baseline_of", "check_files", "concluded", "with_advice", "with_repor
 
 _ADVICE = "Load can continue: --resume starts at the first missing record"
 _ADVICE_FOR_SCENARIO = "To go on: --resume continues the load if that is safe, or says how to start over"
-
 _ADVICE_AFTER_MISTAKE = (
     "To continue: correct the scenario first; use --resume only if the loaded records are still right, and otherwise "
     "drop them and load again"

@@ -40,7 +40,7 @@ def command(pd, line):
         (
             "Error(ApiVersionNotMatched { cmd: get, storage_api_version: V1ttl, req_api_version: V1 })",
             {"tikv.type": "txn"},
-            "write tikv.type=raw",
+            "use another cluster",
         ),
         (
             "Api version in request does not match with TiKV storage, cmd: raw_get, storage: V1ttl, request: V2",

@@ -41,6 +41,8 @@ def other_kind(table: str, kind: str) -> PropertyError:
     """The error for a table that has data of this kind."""
     how = "with" if kind == "txn" else "without"
     reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={kind} or use another table"
+    if kind == "raw":
+        reason += " (--table) if the workload needs transactions"
     return PropertyError("tikv.type", reason)
 
 

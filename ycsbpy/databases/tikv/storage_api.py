@@ -31,7 +31,7 @@ def check_api_version(failure: Failure, settings: TikvSettings) -> None:
     version = found[1].upper()
     if version == "V1TTL" and settings.type == "txn":
         reason = "this cluster has API V1 with storage.enable-ttl, so it rejects transactions"
-        raise PropertyError("tikv.type", f"{reason}; write tikv.type=raw, or use another cluster")
+        raise PropertyError("tikv.type", f"{reason}; use another cluster, or a workload without transactions")
     if (version == "V2") != (settings.apiversion == "V2"):
         reason = f"this cluster has API {version}, not {settings.apiversion} (storage.api-version)"
         raise PropertyError("tikv.apiversion", f"{reason}; write -p tikv.apiversion={version}")
