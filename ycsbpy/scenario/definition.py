@@ -92,6 +92,8 @@ class Scenario:
       from PD.
     - ``atomic``: use TiKV's atomic mode for raw data, which ``compare_and_swap`` needs.
     - ``properties``: further defaults, such as ``{"threadcount": 64}``.
+
+    The methods declare the parts of the scenario. Most of them are decorators.
     """
 
     def __init__(
