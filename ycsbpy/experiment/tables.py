@@ -150,7 +150,7 @@ class Tables:
             return
         table = make_workload(own, 0).table  # a class may add a suffix to the name
         own = with_default_table(own, table, _SWEEP)
-        self._say(f"dropping the table {printable(table)}")
+        self._say(f"dropping {_tables_text(case.database, own, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)
         for remark in str(dropped).splitlines()[1:]:
@@ -220,7 +220,7 @@ class Tables:
 
     async def _perform_load(self, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
-        self._say(f"loading {records:,} records into the table {job.workload.table}")
+        self._say(f"loading {records:,} records into {_tables_text(job.database, job.config, job.workload.table)}")
         document = await self._perform(job)
         if mistakes := mistakes_among(document.headlines):
             raise MistakeError(mistakes, job.config.files)
@@ -276,6 +276,13 @@ def _check_names_are_free(database: str, config: Config) -> None:
             f"the sweep has to load data of its own, and does not replace {existing} of your load; run ycsbpy drop "
             "with this scenario first, or use another database"
         )
+
+
+def _tables_text(database: str, config: Config, table: str) -> str:
+    """Name what holds the records. For a scenario with tables of its own, ``table`` only names the metadata."""
+    if _own_tables(config) or _has_unnamed_tables(database, config):
+        return "the scenario's tables"
+    return f"the table {printable(table)}"
 
 
 def _using_line(config: Config) -> str:

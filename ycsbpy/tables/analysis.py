@@ -27,7 +27,7 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
-        with telling_time(say, f"updating the statistics of {table}, which may wait for a lock:", _FIRST_S):
+        with telling_time(say, "updating the statistics, which may wait for a lock:", _FIRST_S):
             await table.catalog.analyze(table.name)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")

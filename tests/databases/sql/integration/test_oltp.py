@@ -122,5 +122,7 @@ def test_a_sweep_runs_nothing_after_deletes_from_the_tables_of_the_user(server):
 def test_variants_with_other_connection_options_take_turns_with_their_tables(server):
     invoke(server, "drop --yes -P oltp")
     vary = "--vary pg.options=-cwork_mem=1MB,-cwork_mem=2MB"
-    invoke(server, f"sweep -P oltp {vary} --repeat 2", recordcount=3, operationcount=1)
+    told = invoke(server, f"sweep -P oltp {vary} --repeat 2", recordcount=3, operationcount=1).output
+    assert "into the scenario's tables" in told
+    assert "table sweep_" not in told
     assert server.sql("SELECT to_regclass('oltp_rows')") == ""
