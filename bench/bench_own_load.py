@@ -1,13 +1,17 @@
-"""Measures a scenario's load into PostgreSQL: its time against ``pgbench -i``, and its memory at ten times the size.
+"""Compares the loads of built-in scenarios with those of the original tools, and checks the memory of a load.
 
-    python bench/bench_own_load.py                     # about 3 minutes
-    python bench/bench_own_load.py --rows 200000
+    python bench/bench_own_load.py                     # about 5 minutes
+    python bench/bench_own_load.py --only oltp --rounds 1
 
-The model ``tpcb`` and pgbench take turns on one server, with whole commands. The table is like that of
-``bench_own_sql.py``. Memory is the peak of the client and of the server's largest connection, without shared memory.
-The scenario for that is this file: its records alternate between two tables, and have NULLs.
+- ``tpcb`` alternates with ``pgbench -i`` on PostgreSQL.
+- ``oltp`` alternates with ``sysbench prepare`` on a TiDB with unistore, whose program ``YCSBPY_TIDB_SERVER`` names.
+  Both load 4 tables with 4 clients. ycsbpy analyzes its tables and sysbench does not, so a further row adds
+  ``ANALYZE TABLE`` to sysbench's load. The budget applies to sysbench alone.
+- ``memory`` is the peak of the client and of PostgreSQL's largest connection, without shared memory, at two sizes.
+  The scenario for that is this file: its records alternate between two tables, and have NULLs.
 
-The exit code is 1 if the time misses its budget, or if the memory grows by more than a tenth.
+The times are those of whole commands, and each load begins in an empty database. The table is like that of
+``bench_own_sql.py``. The exit code is 1 if a time misses its budget, or if the memory grows by more than a tenth.
 """
 
 from __future__ import annotations
@@ -25,10 +29,12 @@ import psutil
 import ycsbpy
 
 if TYPE_CHECKING:
+    from contestants import Usage
     from servers import Server
 
 MEMORY_LIMIT = 1.1
-CLIENTS = 4
+OLTP_BUDGET = 1.0
+CLIENTS = TABLES = 4
 
 shop = ycsbpy.Scenario("shop", tables=["shop_order", "shop_line"])
 
@@ -75,38 +81,102 @@ def peak_memory(command: list[str], server: Server) -> tuple[float, float]:
     return client_peak / 1e6, server_peak / 1e6
 
 
-def main() -> int:
-    from bench_own_sql import HEAD, LOAD_BUDGET, pgbench, show
-    from contestants import usage
-    from database_tools import DATABASES
-    from harness import machine
+# The functions below import their neighbours late, because ycsbpy also runs this file as a scenario.
+
+
+def load_command(server: Server, words: str, records: int) -> list[str]:
     from serverkit import arguments
 
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rows", type=int, default=2_000_000, help="a multiple of 100,000 (default: 2,000,000)")
-    parser.add_argument("--rounds", type=int, default=3, help="default: 3")
-    options = parser.parse_args()
-    print(*machine(), "", HEAD, sep="\n", flush=True)
+    properties = {"recordcount": records, "threadcount": CLIENTS}
+    return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load {words}", properties)]
+
+
+def show_loads(title: str, turns: list[tuple[Usage, Usage]], budget: float = 0) -> bool:
+    """Print the rows for ycsbpy's and the original's loads, and return whether the time meets its budget."""
+    from bench_own_sql import show
+
+    is_within = show(f"{title}, s", [(our.seconds, their.seconds) for our, their in turns], budget)
+    show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns])
+    show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns])
+    return is_within
+
+
+def compare_tpcb(rows: int, rounds: int) -> bool:
+    from bench_own_sql import LOAD_BUDGET, pgbench
+    from contestants import usage
+    from database_tools import DATABASES
+
     kind = DATABASES["postgresql"]
     with kind.kind() as server:
+        meter = kind(server)
 
-        def load(words: str, records: int) -> list[str]:
-            properties = {"recordcount": records, "threadcount": CLIENTS, "dropdata": "true"}
-            return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load {words}", properties)]
+        def measure(command: list[str]) -> Usage:
+            meter.server.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public; CHECKPOINT")
+            return usage(command, meter)
 
-        commands = (load("-P tpcb", options.rows), pgbench(server, options.rows).load)
-        turns = [[usage(command, kind(server)) for command in commands] for _ in range(options.rounds)]
-        within = [
-            show("tpcb against pgbench -i, s", [(our.seconds, their.seconds) for our, their in turns], LOAD_BUDGET),
-            show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns]),
-            show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns]),
-        ]
-        own_file = f"-P {Path(__file__)} --workers 1 -p batch.size=1000"
-        large, small = (peak_memory(load(own_file, options.rows // part), server) for part in (4, 40))
+        ours, theirs = load_command(server, "-P tpcb", rows), pgbench(server, rows).load
+        turns = [(measure(ours), measure(theirs)) for _ in range(rounds)]
+    return show_loads("tpcb against pgbench -i", turns, LOAD_BUDGET)
+
+
+def compare_oltp(rows: int, rounds: int) -> bool:
+    """Each load gets a new server, because unistore slows down with the data of earlier loads."""
+    from bench_own_sql import show, sysbench
+    from contestants import usage
+    from database_tools import Database
+    from tidb_cluster import SingleTiDB
+
+    if reason := SingleTiDB.missing():
+        print(f"oltp is not measured: {reason}", file=sys.stderr)
+        return False
+    turns, with_analyze = [], []
+    for _ in range(rounds):
+        with SingleTiDB() as server:
+            ours = usage(load_command(server, f"-P oltp -p tables={TABLES}", rows // TABLES), Database(server))
+        with SingleTiDB() as server:
+            command = [*sysbench(server, rows // TABLES).load, f"--tables={TABLES}", f"--threads={CLIENTS}"]
+            theirs = usage(command, Database(server))
+            began = time.monotonic()
+            server.sql("; ".join(f"ANALYZE TABLE sbtest{number + 1}" for number in range(TABLES)))
+            with_analyze.append((ours.seconds, theirs.seconds + time.monotonic() - began))
+        turns.append((ours, theirs))
+    is_within = show_loads("oltp against sysbench on TiDB", turns, OLTP_BUDGET)
+    show("oltp against sysbench and ANALYZE TABLE, s", with_analyze)
+    return is_within
+
+
+def check_memory(rows: int) -> bool:
+    from servers import PostgreSQL
+
+    words = f"-P {Path(__file__)} --workers 1 -p batch.size=1000 -p dropdata=true"
+    with PostgreSQL() as server:
+        large, small = (peak_memory(load_command(server, words, rows // part), server) for part in (4, 40))
     print()
+    within = []
     for whose, more, less in zip(("the client", "a connection"), large, small, strict=True):
         print(f"memory of {whose}: {more:.1f} MB, and {less:.1f} MB for a tenth of the size")
         within.append(more <= MEMORY_LIMIT * less)
+    return all(within)
+
+
+def main() -> int:
+    from bench_own_sql import HEAD
+    from harness import machine
+
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", choices=("tpcb", "oltp", "memory"), help="default: all")
+    parser.add_argument("--rows", type=int, default=2_000_000, help="a multiple of 100,000 (default: 2,000,000)")
+    parser.add_argument("--oltp-rows", type=int, default=400_000, help="of all tables together (default: 400,000)")
+    parser.add_argument("--rounds", type=int, default=3, help="default: 3")
+    options = parser.parse_args()
+    print(*machine(), "", HEAD, sep="\n", flush=True)
+    within = []
+    if options.only in (None, "tpcb"):
+        within.append(compare_tpcb(options.rows, options.rounds))
+    if options.only in (None, "oltp"):
+        within.append(compare_oltp(options.oltp_rows, options.rounds))
+    if options.only in (None, "memory"):
+        within.append(check_memory(options.rows))
     return 0 if all(within) else 1
 
 
