@@ -43,6 +43,7 @@ def last_line(arguments, exit_code=2):
         ("run mysql --timeout 5", "No such option '--timeout'"),
         ("run tikv --timeout 5", "; write -p tikv.timeout=…"),
         ("capacity memory --rate 5", "; write --max-rate OPS"),
+        ("run mysql -P tpcc -p mysql.socket=none -p scale=10", '; did you mean "warehouses"?'),
         ("top --host db1", "; write --pd HOST:PORT"),
         ("verify data memory --clients 5", "; write --threads N"),
         ("run memory --thraeds 5", '; did you mean "--threads"?'),
@@ -101,6 +102,8 @@ def test_the_messages_of_a_playground_fit_the_terminal(monkeypatch, capfd):
     monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((20, 24)))
     _notify("Playground t1 runs in the background.")
     assert capfd.readouterr().out == "Playground t1 runs\n  in the background.\n"
+    _notify("File:   /a/very/long/path")
+    assert capfd.readouterr().out == "File:\n  /a/very/long/path\n"
 
 
 @pytest.mark.parametrize("command", ["", "run", "verify data"])

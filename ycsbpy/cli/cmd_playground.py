@@ -87,7 +87,7 @@ def _foreground(spec: Spec) -> None:
 def _background(spec: Spec) -> None:
     made = Playground(spec, notify=_notify).start()
     made.keep()
-    _notify(f"Playground {made.tag} runs in the background. Stop it with: ycsbpy playground stop --tag {made.tag}")
+    _notify(f"Playground {made.tag} runs in the background. Stop it with:\n  ycsbpy playground stop --tag {made.tag}")
 
 
 def _notify(line: str) -> None:

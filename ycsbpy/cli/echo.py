@@ -59,6 +59,8 @@ def _wrapped(line: str, width: int) -> str:
 
     labels = _LABELS.match(line[: width // 2])
     indent = len(labels[0]) if labels and labels[0].strip() else len(line) - len(line.lstrip()) + 2
+    if any(indent + len(word) > width for word in line.split()):  # such as a long path
+        indent = 2
     return textwrap.fill(line, width, subsequent_indent=" " * indent, break_long_words=False, break_on_hyphens=False)
 
 

@@ -366,7 +366,7 @@ class Host:
         if self._topology.dashboard:
             self._notify(f"Dashboard:      {self._topology.dashboard}")
         if self._topology.prometheus:
-            self._notify(f"Prometheus:     --config.file={self._topology.prometheus}")
+            self._notify(f"Prometheus:     --config.file {self._topology.prometheus}")
 
     def _ask_to_stop(self) -> None:
         if self._stop.is_set():

@@ -107,6 +107,8 @@ def meant_property(name: str, table: Mapping[str, Property]) -> str:
     """The property for which a name is a flag, a usual word, or the same word with other separators; or nothing."""
     effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
     meanings = {word: meant for meant, words in _OTHER_WORDS.items() for word in words}
+    if "warehouses" in table:  # the size of TPC-C
+        meanings["scale"] = "warehouses"
     meanings |= {_plain(entry.flag): entry.name for entry in effective if entry.flag}
     meanings |= {_plain(entry.name.removeprefix("tikv.")): entry.name for entry in effective}
     meanings |= {_plain(entry.name): entry.name for entry in effective}
