@@ -33,7 +33,11 @@ class OwnStatements final : public sql::StatementCodec {
             return send_as_text();
         }
         _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
-        if (const auto* const prepared = find_for_types()) {
+        const auto* const prepared = find_for_types();
+        if (only_prepares && (prepared != nullptr || !_prepared.has_room(text.size()))) {
+            return complete();
+        }
+        if (prepared != nullptr) {
             return execute(*prepared);
         }
         prepare();
@@ -105,7 +109,7 @@ class OwnStatements final : public sql::StatementCodec {
         _next = Next::result;
     }
 
-    void execute(const sql::PreparedStatements::Entry& prepared) {
+    [[gnu::flatten]] void execute(const sql::PreparedStatements::Entry& prepared) {
         if (prepared.parameters != parameters.size()) {
             return refused(std::string(kWrongArguments), "the marks for values are $1, $2 and so on, and not ?");
         }
@@ -180,7 +184,7 @@ class OwnStatements final : public sql::StatementCodec {
         if (_next == Next::nothing) {
             throw servers::Lost("the server ended the connection with error " + code);
         }
-        if (_next == Next::prepared && code.starts_with(kCannotPrepare) && parameters.empty()) {
+        if (_next == Next::prepared && code.starts_with(kCannotPrepare) && parameters.empty() && !only_prepares) {
             return send_as_text();
         }
         if (_next == Next::prepared && code.starts_with(kTooManyPrepared) && !_prepared.empty()) {
@@ -193,6 +197,10 @@ class OwnStatements final : public sql::StatementCodec {
     void refused(std::string code, std::string_view text) {
         reply.error_code = std::move(code);
         reply.error_text = text;
+        complete();
+    }
+
+    void complete() noexcept {
         reply.is_complete = true;
         _next = Next::nothing;
     }
@@ -230,7 +238,7 @@ class OwnStatements final : public sql::StatementCodec {
             _definitions = _prepared_columns;
         } else {
             _prepared.add(_key, _new);
-            execute(_new);
+            only_prepares ? complete() : execute(_new);
         }
     }
 
@@ -282,8 +290,7 @@ class OwnStatements final : public sql::StatementCodec {
             return;
         }
         reply.is_in_transaction = (status & kInTransaction) != 0;
-        reply.is_complete = true;
-        _next = Next::nothing;
+        complete();
     }
 
     Packets _packets;

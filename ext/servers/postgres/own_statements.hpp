@@ -43,6 +43,14 @@ class OwnStatements final : public sql::StatementCodec {
             const std::uint32_t oid = oid_of(parameter);
             _key.append(reinterpret_cast<const char*>(&oid), sizeof oid);
         }
+        if (only_prepares) {
+            reply.is_complete = _prepared.find(_key) != nullptr || !_prepared.has_room(text.size());
+            if (!reply.is_complete) {
+                prepare(text);
+                empty_message(out, 'S');
+            }
+            return;
+        }
         _next = Next::bound;
         if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
@@ -170,7 +178,7 @@ class OwnStatements final : public sql::StatementCodec {
         end_message(out, start);
     }
 
-    void bind() {
+    [[gnu::flatten]] void bind() {
         const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
         write_name(out, prefix(), _handle);
@@ -251,7 +259,7 @@ class OwnStatements final : public sql::StatementCodec {
             case '3':  // CloseComplete
                 return go_on(Next::parsed, Next::parsed);
             case '1':
-                go_on(Next::parsed, Next::bound);
+                go_on(Next::parsed, only_prepares ? Next::ready : Next::bound);
                 return _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
             case '2':
                 reply.has_run = true;
@@ -325,7 +333,7 @@ class OwnStatements final : public sql::StatementCodec {
         }
     }
 
-    void row(Reader reader) {
+    [[gnu::flatten]] void row(Reader reader) {
         expect(reader.big_endian(2) == _types.size(), "a row has other columns");
         reply.begin_row();
         for (const std::uint32_t type : _types) {
@@ -383,14 +391,12 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     /// The tag is the statement's first word. Those that change rows end with their number.
-    void completed(std::string_view tag) {
-        for (const std::string_view verb : {"INSERT ", "UPDATE ", "DELETE ", "MERGE ", "COPY "}) {
-            if (tag.starts_with(verb)) {
-                const std::string_view count = tag.substr(tag.rfind(' ') + 1);
-                const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), reply.changed);
-                expect(problem == std::errc() && end == count.data() + count.size(),
-                       "a statement has no number of rows");
-            }
+    [[gnu::flatten]] void completed(std::string_view tag) {
+        if (tag.starts_with("INSERT ") || tag.starts_with("UPDATE ") || tag.starts_with("DELETE ") ||
+            tag.starts_with("MERGE ") || tag.starts_with("COPY ")) {
+            const std::string_view count = tag.substr(tag.rfind(' ') + 1);
+            const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), reply.changed);
+            expect(problem == std::errc() && end == count.data() + count.size(), "a statement has no number of rows");
         }
     }
 

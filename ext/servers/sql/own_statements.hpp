@@ -143,6 +143,10 @@ class PreparedStatements {
     [[nodiscard]] bool is_off() const noexcept { return _most == 0; }
     [[nodiscard]] bool empty() const noexcept { return _by_key.empty(); }
 
+    [[nodiscard]] bool has_room(std::size_t text_bytes) const noexcept {
+        return _by_key.size() < _most && _text_bytes + text_bytes <= kMostTextBytes;
+    }
+
     /// Find a statement, and note that it is used.
     [[nodiscard]] Entry* find(const std::string& key) {
         const auto found = _by_key.find(key);
@@ -157,7 +161,7 @@ class PreparedStatements {
     /// `close(handle)` for each.
     template <class Close>
     void make_room(std::size_t text_bytes, Close&& close) {
-        while (!empty() && (_by_key.size() >= _most || _text_bytes + text_bytes > kMostTextBytes)) {
+        while (!empty() && !has_room(text_bytes)) {
             close(_idlest_first.front().entry.handle);
             forget(_idlest_first.front().key);
         }
@@ -219,6 +223,9 @@ class StatementCodec {
     std::vector<Parameter> parameters;
     servers::Output out;
     Reply reply;
+    /// Whether `send` prepares the statement without executing it. If it is prepared already, or the cache is full,
+    /// nothing is written and the reply is complete at once.
+    bool only_prepares = false;
     bool only_stores = false;   ///< whether the current statement does nothing with its values but insert them
     std::size_t displaced = 0;  ///< counts the prepared statements that had to make room for others
 };
