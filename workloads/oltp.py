@@ -9,7 +9,7 @@ import random
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cache, cached_property
+from functools import cache
 
 from ycsbpy import Db, Draw, Scenario
 from ycsbpy.errors import UsageError
@@ -64,6 +64,9 @@ class Keys:
     def __post_init__(self) -> None:
         if not 1 <= self.recordcount <= MOST_ROWS:
             raise UsageError(f"recordcount: must be from 1 to {MOST_ROWS:,}, because the ids have 32 bits")
+        skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
+        self.below: Callable[[Draw, int], int] = skewed.get(self.rand_type, Draw.uniform)
+        """The function that draws a number from 0 to below a count."""
 
     def one(self, draw: Draw) -> int:
         return 1 + self.below(draw, self.recordcount)
@@ -72,12 +75,6 @@ class Keys:
         """A key from the client's own share of the table."""
         first, last = self.recordcount * client // clients, self.recordcount * (client + 1) // clients
         return first + self.below(draw, last - first + 1)
-
-    @cached_property
-    def below(self) -> Callable[[Draw, int], int]:
-        """The function that draws a number from 0 to below a count."""
-        skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
-        return skewed.get(self.rand_type, Draw.uniform)
 
     def gaussian(self, draw: Draw, count: int) -> int:
         return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
@@ -216,22 +213,29 @@ class Reads:
     order_ranges: int
     distinct_ranges: int
 
+    def __post_init__(self) -> None:
+        self.point_queries = [f"SELECT c FROM {table} WHERE id = $1" for table in self.names]
+        self.ranges = [
+            (self.simple_ranges, self.range_queries("c")),
+            (self.sum_ranges, self.range_queries("SUM(k)")),
+            (self.order_ranges, self.range_queries("c", " ORDER BY c")),
+            (self.distinct_ranges, self.range_queries("DISTINCT c", " ORDER BY c")),
+        ]
+
+    def range_queries(self, columns: str, order: str = "") -> list[str]:
+        return [f"SELECT {columns} FROM {table} WHERE id BETWEEN $1 AND $2{order}" for table in self.names]
+
     async def send(self, db: Db, draw: Draw) -> None:
-        query = f"SELECT c FROM {draw.choice(self.names)} WHERE id = $1"
+        query = draw.choice(self.point_queries)
         for _ in range(self.point_selects):
             if not await db.sql(query, self.keys.one(draw)):
                 db.count(MISSING)
         if self.range_selects:
-            await self.send_ranges(db, draw, self.simple_ranges, "c")
-            await self.send_ranges(db, draw, self.sum_ranges, "SUM(k)")
-            await self.send_ranges(db, draw, self.order_ranges, "c", " ORDER BY c")
-            await self.send_ranges(db, draw, self.distinct_ranges, "DISTINCT c", " ORDER BY c")
-
-    async def send_ranges(self, db: Db, draw: Draw, count: int, columns: str, order: str = "") -> None:
-        starts = [self.keys.one(draw) for _ in range(count)]
-        query = f"SELECT {columns} FROM {draw.choice(self.names)} WHERE id BETWEEN $1 AND $2{order}"
-        for start in starts:
-            await db.sql(query, start, start + self.range_size - 1)
+            for count, queries in self.ranges:
+                starts = [self.keys.one(draw) for _ in range(count)]
+                query = draw.choice(queries)
+                for start in starts:
+                    await db.sql(query, start, start + self.range_size - 1)
 
 
 @dataclass
