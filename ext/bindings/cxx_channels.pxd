@@ -75,6 +75,7 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         vector[Parameter] parameters
         Output out
         Reply reply
+        bool only_prepares
         bool only_stores
         size_t displaced
         void send(uint64_t, string_view) except +

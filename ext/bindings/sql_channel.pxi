@@ -10,6 +10,7 @@ from libcpp.vector cimport vector
 from cxx_channels cimport Cell, MysqlStatements, Parameter, PostgresStatements, Reply, StatementCodec, Type
 
 from decimal import Decimal as _Decimal
+from functools import partial as _partial
 
 cdef object Decimal = _Decimal
 
@@ -63,11 +64,14 @@ cdef object value_of(Reply* reply, Cell* cell):
     return int(Decimal(text)) if "." not in text and text.lstrip("-").isdigit() else Decimal(text)
 
 
-cdef Rows rows_of(Reply* reply):
+cdef Rows rows_of(Reply* reply, bint only_counts_rows=False):
     cdef Rows rows = Rows.__new__(Rows)
     cdef size_t number, column
     cdef tuple row
     for number in range(reply.rows):
+        if only_counts_rows:
+            (<list> rows).append(())
+            continue
         row = PyTuple_New(reply.columns)
         for column in range(reply.columns):
             value = value_of(reply, &reply.cells[number * reply.columns + column])
@@ -83,6 +87,7 @@ cdef Rows rows_of(Reply* reply):
 @cython.final
 cdef class SqlChannel(Channel):
     cdef public bint has_committed
+    cdef public bint has_prepared
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
     cdef Outbox outbox
@@ -92,6 +97,8 @@ cdef class SqlChannel(Channel):
     cdef bint is_reversible  # whether the current statement cannot commit anything
     cdef bint was_in_transaction  # when the current statement was sent
     cdef object questions  # about the types for the current statement, while these are asked before it is sent
+    cdef object lookup  # the future that other connections wait for, while this connection looks up types
+    cdef object lookup_timer  # while this connection waits for the lookup of another connection
     cdef str problem  # why it is closed
 
     def __init__(self, wire, int fd, str server, *, str codec, login, size_t most_prepared, size_t most_bytes, errors):
@@ -122,6 +129,14 @@ cdef class SqlChannel(Channel):
         else:
             self.queued.append(request)
 
+    def prepare(self, SqlStatement statement not None, tuple values not None, double seconds):
+        if statement.id == 0:
+            return self.go_on
+        cdef Request request = statement.request(values, <int64_t> (seconds * 1e9), None)
+        request.only_prepares = True
+        self.submit(request)
+        return request
+
     def leave(self):
         if self.is_open and self.current is None:
             self.codec.get().leave()
@@ -145,20 +160,51 @@ cdef class SqlChannel(Channel):
         self.sent_ns = now_ns()
         self.expect_answer(self.sent_ns, request.limit_ns)
         if request.take_types():
+            return self.send_current()
+        self.is_reversible = True
+        if statement.types is None or statement.types.lookup is None:
+            self.look_up_types()
+        else:
+            self.wait_for_lookup(statement.types)
+
+    cdef wait_for_lookup(self, types):
+        """Let another connection finish its lookup of the same types."""
+        seconds = min(types.longest_wait_s, self.limit_ns / 1e9 / 4)
+        resume = _partial(self._stop_waiting, self.current)
+        self.lookup_timer = self.loop.call_later(seconds, resume, None)
+        types.lookup.add_done_callback(resume)
+
+    def _stop_waiting(self, Request request, _lookup):
+        if request is not self.current or self.lookup_timer is None:
+            return
+        self.lookup_timer.cancel()
+        self.lookup_timer = None
+        if request.take_types():
             self.send_current()
         else:
-            self.is_reversible = True
-            self.questions = request.questions_about_types(self.was_in_transaction)
-            self.ask_next(None)
+            self.look_up_types()
+
+    cdef look_up_types(self):
+        types = self.current.statement.types
+        if types is not None and types.lookup is None:
+            self.lookup = types.lookup = self.loop.create_future()
+        self.questions = self.current.questions_about_types(self.was_in_transaction)
+        self.ask_next(None)
+
+    cdef end_lookup(self):
+        if self.lookup is not None:
+            self.lookup.set_result(None)
+            self.lookup = self.current.statement.types.lookup = None
 
     cdef send_current(self):
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = self.current.statement
         self.is_reversible = statement.effect == STEERS or (self.was_in_transaction and statement.effect < STEERS)
         codec.parameters.swap(self.current.parameters)
+        codec.only_prepares = self.current.only_prepares
         codec.only_stores = statement.only_stores
         codec.send(statement.id, view(statement.text))
-        if codec.reply.is_complete:  # the codec has refused it
+        if codec.reply.is_complete:  # the codec has refused it, or has nothing to prepare
             self.loop.call_soon(self._finish)
         elif self.outbox.is_holding:
             self.deadline_ns = 0  # until it is sent
@@ -174,8 +220,11 @@ cdef class SqlChannel(Channel):
             text, types = self.questions.send(answer)
         except StopIteration:
             self.questions = None
+            self.end_lookup()
             self.current.take_types()
             return self.send_current()
+        if self.lookup is not None and self.current.take_types():  # only the release of its savepoint is left
+            self.end_lookup()
         if types is None:
             codec.send(0, view(text))
         else:
@@ -246,18 +295,19 @@ cdef class SqlChannel(Channel):
         return None
 
     cdef Rows answer_to(self, Request request, Reply* reply):
-        cdef Rows rows = rows_of(reply)
+        cdef Rows rows = rows_of(reply, request.origin.only_counts_rows)
         cdef int effect = request.statement.effect
         if request.statement.returns_changed and reply.rows != 0:  # MariaDB does not count them with RETURNING
             rows.changed = reply.rows
         rows._is_query = effect == READS and reply.columns != 0
         rows._bytes_written = request.size if rows.changed != 0 else 0
-        if not reply.is_in_transaction and effect != READS and effect != STEERS:
+        if not reply.is_in_transaction and effect != READS and effect != STEERS and not request.only_prepares:
             self.has_committed = True
         return rows
 
     cdef settle(self, Request request, error):
         """The current statement has ended."""
+        self.end_lookup()
         self.current = self.questions = None
         self.deadline_ns = 0
         request.statement.counts.note(now_ns() - self.sent_ns, error is not None)

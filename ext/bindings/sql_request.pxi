@@ -50,6 +50,7 @@ cdef class SqlStatement:
     cdef object shapes
     cdef bint only_stores
     cdef public bint restarts_transaction
+    cdef public bint only_counts_rows
     cdef object loop  # asyncio makes a system call to find it
 
     def __cinit__(
@@ -113,6 +114,7 @@ cdef class Request(_Future):
     cdef size_t size  # of the text and the data
     cdef int64_t limit_ns
     cdef Guard guard
+    cdef bint only_prepares
     cdef object commits  # the transaction that is released when this request succeeds
 
     def fail(self, error):

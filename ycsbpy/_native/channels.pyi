@@ -68,6 +68,8 @@ class SqlStatement:
 
     restarts_transaction: bool
     """Whether it commits a transaction and begins the next one at once. No reply shows that."""
+    only_counts_rows: bool
+    """Whether each row of its result is an empty tuple, because the caller reads no values."""
 
     @property
     def types(self) -> Any: ...
@@ -100,6 +102,8 @@ class SqlChannel(Channel):
 
     has_committed: bool
     """Set when a statement may have changed something for good."""
+    has_prepared: bool
+    """Set by the caller of ``prepare``, so that later phases skip this connection."""
 
     def __init__(
         self,
@@ -118,6 +122,9 @@ class SqlChannel(Channel):
     @property
     def is_in_transaction(self) -> bool: ...
     def submit(self, request: Request) -> None: ...
+    def prepare(self, statement: SqlStatement, values: tuple[object, ...], seconds: float) -> Awaitable[object]:
+        """Look up the types for such values, and prepare the statement if the cache has room. Nothing is executed."""
+
     def leave(self) -> None:
         """Say goodbye, and close."""
 

@@ -29,11 +29,15 @@ __all__ = [
     "MOST_RESULT_BYTES",
     "NO_KEYS_BESIDE_TABLES",
     "UNMEASURED_S",
+    "Example",
     "Session",
     "Sessions",
     "StatementError",
     "StatementTally",
 ]
+
+Example = tuple[str, tuple[object, ...]]
+"""A statement with values for its parameters."""
 
 CANNOT_WRITE = "a check cannot write, and neither can a function of before_run without writes=True"
 NO_KEYS_BESIDE_TABLES = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
@@ -150,6 +154,8 @@ class Sessions(ABC):
     statements: StatementTally
     has_own_tables = False
     """Whether the scenario has ``tables=``. Its notes then describe those, so it cannot have a table of keys too."""
+    only_counts_rows = False
+    """Whether the operations read no values of SQL results, so that each row may be an empty tuple."""
     survives_refusals = False
     """Whether ``begin(is_expected=…)`` returns a transaction that can go on after an expected refusal."""
     merges_inserts = False
@@ -174,6 +180,10 @@ class Sessions(ABC):
     def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
         """From now on, call a function on each new connection of the clients. No connection may be in use. Those that
         an unequal function has set up, or none, are closed."""
+
+    async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:  # noqa: B027  only for SQL
+        """Prepare statements on each idle connection that has not done so yet, without executing them. A connection
+        stops at its first error, which the operations then get and report."""
 
     @abstractmethod
     async def connect(self, clients: int) -> None:

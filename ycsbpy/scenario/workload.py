@@ -16,6 +16,8 @@ from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.fitting_databases import advise_databases
+from ycsbpy.scenario.known_statements import ONLY_COUNTING_ROWS, WITH_KNOWN_STATEMENTS, find_statements
+from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.scenario.script import Script
 from ycsbpy.scenario.steps import Performer, table_names, table_of, with_parameters
@@ -53,6 +55,7 @@ class ScenarioWorkload(StepSource, Workload):
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
         self.scenario, self.config, self.seed = scenario, config, seed
         self.script = config.source if isinstance(config.source, Script) else None
+        self._identity = identity_of(config.source)
         self.table = config.text("table")
         self.tables = table_names(scenario, config)
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
@@ -81,6 +84,8 @@ class ScenarioWorkload(StepSource, Workload):
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
+            if table.has_sessions:
+                counted.access.only_counts_rows = self._identity in ONLY_COUNTING_ROWS
             function = with_parameters(step, self.scenario, self.config, self._lookup_results)
             calls[kind] = Performer(step, function, counted, self.seed, phase).perform
         return calls
@@ -103,6 +108,10 @@ class ScenarioWorkload(StepSource, Workload):
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)
             await self._check_names_of_clients(driver, table.access)
+            if phase != Phase.LOAD and self._identity in WITH_KNOWN_STATEMENTS:
+                steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
+                functions = [with_parameters(step, self.scenario, self.config, self._lookup_results) for step in steps]
+                await table.access.prepare(partial(find_statements, functions))
         return table.has_sessions
 
     async def _check_names_of_clients(self, driver: DriverBase, clients: Sessions) -> None:

@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import Names
     from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
+    from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
     from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.ops import Operation, Row
 
@@ -90,6 +91,7 @@ class SqlDriver(Driver):
         self._table = config.text("table")
         self._own_tables: Sequence[str] = ()
         self._channels: Pool[SqlChannel] | None = None
+        self._types: dict[str, MarkTypes] = {}
         self._server = ""
         self._has_clients = False
         self._all_clients = 1
@@ -161,7 +163,7 @@ class SqlDriver(Driver):
             self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self)), self._all_clients))
         key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
         return SqlSessions(
-            self.dialect, self._channels, BlockTransaction, ExpectingTransaction, ScriptSession, key_calls
+            self.dialect, self._channels, BlockTransaction, ExpectingTransaction, ScriptSession, key_calls, self._types
         )
 
     def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:

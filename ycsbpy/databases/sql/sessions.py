@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from ycsbpy._native.channels import SqlSender, SqlStatement, TransactionSender
+from ycsbpy._native.channels import SqlSender, SqlStatement, Statement, TransactionSender
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.parsing import Effect, parse
@@ -33,13 +33,15 @@ from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Callable, Iterator, Sequence
 
     from ycsbpy._native.channels import Request, SqlChannel
     from ycsbpy.databases.sql.channels import Channels
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import Target
+    from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
     from ycsbpy.drivers.access import Access, Transaction
+    from ycsbpy.drivers.sessions import Example
 
 __all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 
@@ -84,6 +86,7 @@ class SqlSessions(Sessions):
         for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         for_scripts: type[SqlSession],
         key_calls: Callable[[SqlSession], Access],
+        parameter_types: dict[str, MarkTypes],
     ) -> None:
         self.for_refusals, self.for_scripts = for_refusals, for_scripts
         self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls
@@ -93,6 +96,8 @@ class SqlSessions(Sessions):
         self.merged: dict[str, Any] = {}
         """The plain inserts of a load, by their texts."""
         self.insert_targets: dict[str, Target | None] = {}
+        self.parameter_types = parameter_types
+        """PostgreSQL's, by statement. All operations and phases share them."""
         self.takes_scripts = False
         self.only_reads = False
         self.first_setting = ""
@@ -111,6 +116,9 @@ class SqlSessions(Sessions):
         other = self.counted_as(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
+        other.parameter_types = {}
+        if not only_reads:  # it may change the types of columns
+            self.parameter_types.clear()
         if self._channels.set_up is not None:
             plain = copy.copy(self._channels)
             plain.set_up = None
@@ -127,6 +135,7 @@ class SqlSessions(Sessions):
         set_up = None if function is None else ChannelSetUp(function, self.counted_as(0))
         if set_up != self._channels.set_up:
             self._channels.set_up = set_up
+            self.parameter_types.clear()
             self.pool.close()
 
     async def connect(self, clients: int) -> None:
@@ -138,13 +147,34 @@ class SqlSessions(Sessions):
         await self.pool.fill(self.dialect.connections_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
 
+    async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:
+        with self._idle_sessions() as sessions:
+            channels = [each._channel for each in sessions if each._channel and not each._channel.has_prepared]
+            if not channels:
+                return
+            preparation = Preparation(self.dialect.syntax, Statement(), self.parameter_types)
+            examples = [(preparation.statement(text), values) for text, values in await find_examples()]
+
+            async def prepare_on(channel: SqlChannel) -> None:
+                with suppress(StatementError):
+                    for statement, values in examples:
+                        await channel.prepare(statement, values, self.seconds)
+                    channel.has_prepared = True
+
+            await asyncio.gather(*map(prepare_on, channels))
+
     async def send_on_idle(self, text: str) -> None:
+        with self._idle_sessions() as sessions:
+            await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
+
+    @contextmanager
+    def _idle_sessions(self) -> Iterator[list[SqlSession]]:
         sessions = []
         while (channel := self.pool.take_idle()) is not None:
             sessions.append(SqlSession(self))
             sessions[-1]._channel = channel
         try:
-            await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
+            yield sessions
         finally:
             for session in sessions:
                 session.release()
@@ -161,11 +191,14 @@ class SqlSessions(Sessions):
         if len(self.known) >= _MOST_TEXTS:
             self.known.clear()
             self.merged.clear()
+        if len(self.parameter_types) >= _MOST_TEXTS:
+            self.parameter_types.clear()
         counts = self.statements.counts_of(counted_as or text)
         if not is_on_keys:
             if not self.first_setting and changes_session(text, syntax):
                 self.first_setting = text
-            self.known[text] = Preparation(syntax, counts).statement(text)
+            self.known[text] = Preparation(syntax, counts, self.parameter_types).statement(text)
+            self.known[text].only_counts_rows = self.only_counts_rows
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
         if parsed.effect is Effect.READS:

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 from ycsbpy.databases.sql.statements.values import Kind, array_text, json_text
 
 if TYPE_CHECKING:
+    from asyncio import Future
     from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
 
     Outcome = TypeVar("Outcome")
@@ -87,12 +88,17 @@ class _Description(NamedTuple):
 class MarkTypes:
     """The types for the marks of one text. All connections share them."""
 
+    longest_wait_s = 0.5
+    """For another connection's ``lookup``, which may be blocked by a lock that the waiting connection holds."""
+
     def __init__(self, text: bytes, marks: int, *, compared: Collection[int], are_stored: bool) -> None:
         """``compared`` are the marks that are one whole side of a comparison. Values ``are_stored`` if the statement
         only inserts them."""
         self.text, self.marks, self.compared, self.are_stored = text, marks, compared, are_stored
         self.chosen = [_NOT_CHOSEN] * (marks * len(Kind))
         """For each mark, the type for each kind of value."""
+        self.lookup: Future[None] | None = None
+        """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
 
     def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> Asking[None]:
         """Choose the missing types for values, of which each is a mark and a kind. If the server accepts no types,

@@ -43,8 +43,12 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
 class Preparation:
     """All statements that it makes are counted as one, in ``counts``."""
 
-    def __init__(self, syntax: Syntax, counts: Statement, *, only_stores: bool = False) -> None:
-        """``only_stores`` says that the statement does nothing with its values but insert them."""
+    def __init__(
+        self, syntax: Syntax, counts: Statement, types: dict[str, MarkTypes] | None = None, *, only_stores: bool = False
+    ) -> None:
+        """``types`` is a cache of PostgreSQL's parameter types to share. ``only_stores`` says that the statement does
+        nothing with its values but insert them."""
+        self._known_types = {} if types is None else types
         self._syntax, self._counts, self._only_stores = syntax, counts, only_stores
 
     def statement(self, text: str) -> SqlStatement:
@@ -75,9 +79,13 @@ class Preparation:
         parsed = parse(text, self._syntax)
         if self._syntax.is_mysql or not parsed.order:
             return None
+        if text in self._known_types:
+            return self._known_types[text]
         elsewhere = {mark.value for mark in find_marks(text, self._syntax) if mark.place not in _COMPARED}
         compared = set(parsed.order) - elsewhere
-        return MarkTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
+        types = MarkTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
+        self._known_types[text] = types
+        return types
 
     def _shapes(self, text: str, *, rows: int) -> Shapes | None:
         marks = find_marks(text, self._syntax) if parse(text, self._syntax).order else []

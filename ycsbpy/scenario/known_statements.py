@@ -1,0 +1,98 @@
+"""Finds the SQL statements of the built-in scenarios, so that connections can prepare them before the clock starts.
+
+The operations are called with a stand-in for ``db``, which records each statement and returns made-up rows. Users'
+scenarios are never called in this way, because their code may have side effects.
+"""
+
+from __future__ import annotations
+
+import itertools
+from contextlib import suppress
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.channels import Rows
+from ycsbpy._native.workload import DrawSource
+from ycsbpy.ops import Phase
+from ycsbpy.scenario.expected import Rollback
+from ycsbpy.scenario.model_identity import IDENTITIES
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ycsbpy._native.workload import Draw
+    from ycsbpy.drivers.sessions import Example
+    from ycsbpy.scenario.definition import Function
+
+__all__ = ["ONLY_COUNTING_ROWS", "WITH_KNOWN_STATEMENTS", "find_statements"]
+
+WITH_KNOWN_STATEMENTS = (IDENTITIES["oltp"], IDENTITIES["tpcb"], IDENTITIES["tpcc"])
+ONLY_COUNTING_ROWS = (IDENTITIES["oltp"], IDENTITIES["tpcb"])
+"""Their operations read no value of a result, so the values are not converted to Python objects."""
+
+_CALLS_PER_STATEMENT = 40
+"""The search ends when this many calls for each known statement have found no new statement."""
+_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
+    "c_credit": ("GC", "BC"),
+    "i_price": (Decimal("1.00"), Decimal("1.01")),
+    "SUM(ol_amount)": (Decimal("1.00"),),
+    **{f"s_dist_{district:02}": ("text",) for district in range(1, 11)},
+}
+"""The columns of ``tpcc`` that decide a later statement or a parameter's type. All other columns have the value 1."""
+
+
+async def find_statements(operations: Iterable[Function]) -> list[Example]:
+    """An example of each statement of these operations, for each combination of parameter types and list lengths."""
+    examples: dict[object, Example] = {}
+    source = DrawSource(0, Phase.RUN)
+    for operation in operations:
+        db = _RecordingDb(DrawSource(1, Phase.RUN).draw(0))
+        for number in itertools.count():
+            with suppress(Rollback):
+                await operation(db, source.draw(number))
+            if db.repeated_calls >= _CALLS_PER_STATEMENT * len(db.examples):
+                break
+        examples |= db.examples
+    return list(examples.values())
+
+
+class _RecordingDb:
+    client = 0
+
+    def __init__(self, draw: Draw) -> None:
+        self._draw = draw
+        self.examples: dict[object, Example] = {}
+        self.repeated_calls = 0
+        """The calls since the last new example."""
+
+    def count(self, _name: str) -> None:
+        pass
+
+    async def sql(self, text: str, *values: object) -> Rows:
+        self.repeated_calls += 1
+        if (key := (text, *map(_variant_of, values))) not in self.examples:
+            self.examples[key], self.repeated_calls = (text, values), 0
+        rows = Rows()
+        if text.startswith("SELECT"):
+            rows.extend(self._make_rows(text, values[0]))
+        else:
+            rows.changed = 1
+        return rows
+
+    def _make_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
+        """One row; or for a list of keys, one row for each key, which begins with that key."""
+        columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
+        row = tuple(self._draw.choice(_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
+        if not isinstance(keys, list):
+            return [row]
+        starts = [key[: len(row) - 1] if isinstance(key, tuple) else (key,) for key in keys]
+        return [start + row[len(start) :] for start in starts]
+
+
+def _variant_of(value: object) -> object:
+    """Values of different variants may need different prepared statements or type lookups."""
+    if isinstance(value, list):
+        return len(value)
+    if isinstance(value, float):
+        return float, value.is_integer()
+    return type(value)
