@@ -7,6 +7,7 @@ The evidence is in the figures, so the rule holds for each database, and for the
 from __future__ import annotations
 
 import linecache
+import re
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -39,6 +40,7 @@ RARE_SHARE = 0.1
 _BEFORE_STATEMENT = "; the statement: "
 _LONGEST_LINE = 300
 _MOST_NAMED = 3
+_DUPLICATE_NUMBER = re.compile(r"Duplicate entry '\d+' for key")
 
 
 class MistakeResult(Result):
@@ -76,7 +78,9 @@ def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
         if error is not None and error.example not in problems:
             statement = next(iter(_failed_statements(summary.calls, error)), "")
-            text = error.example + (f"{_BEFORE_STATEMENT}{statement}" if statement else "")
+            text = error.example + _advice([error], is_load=summary.phase == "load")
+            if statement:
+                text += _BEFORE_STATEMENT + statement
             kind = Kind.OPERATIONS_FAILED if summary.accounting.failed else Kind.OUTCOME_UNKNOWN
             problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=Cause.MISTAKE)
     return list(problems.values())
@@ -87,18 +91,22 @@ def mistakes_among(problems: Iterable[Problem]) -> list[Problem]:
     return [problem for problem in problems if problem.cause == Cause.MISTAKE]
 
 
-def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts]) -> str:
-    """Describe what the server has rejected in a phase that went on: one error message, and the failed statements.
-    The line number is not enough, because one line can send many statements. Empty if nothing was rejected."""
-    rejections = [error for error in errors if error.is_mistake and not error.error.startswith("raised_")]
-    if not rejections:
-        return ""
-    message = printable(max(rejections, key=lambda error: error.count).example, _LONGEST_LINE)
-    statements = list(dict.fromkeys(text for error in rejections for text in _failed_statements(calls, error)))
-    parts = [message, *(f"failed statement: {printable(text, _LONGEST_LINE)}" for text in statements[:_MOST_NAMED])]
+def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:
+    """The end of a problem's text that names the statements which the server has rejected, or an empty string. The
+    line number in the list of errors is not enough, because one line can send many statements."""
+    mistakes = [error for error in errors if error.is_mistake]
+    statements = list(dict.fromkeys(text for error in mistakes for text in _failed_statements(calls, error)))
+    text = "".join(f"; failed statement: {printable(each, _LONGEST_LINE)}" for each in statements[:_MOST_NAMED])
     if len(statements) > _MOST_NAMED:
-        parts.append(f"and {len(statements) - _MOST_NAMED:,} more")
-    return "; ".join(parts)
+        text += f"; and {len(statements) - _MOST_NAMED:,} more"
+    return text + _advice(mistakes, is_load=is_load)
+
+
+def _advice(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
+    """MySQL, MariaDB and TiDB generate an id for record 0, which then collides with the id of another record."""
+    if is_load and any(_DUPLICATE_NUMBER.search(error.example) for error in errors):
+        return "; if the key is AUTO_INCREMENT, insert draw.number + 1, because the server replaces the id 0"
+    return ""
 
 
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:

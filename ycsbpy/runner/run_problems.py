@@ -232,8 +232,8 @@ def failed_operations(
             kind, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code
         )
     text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors, calls)}"
-    if rejected := rejected_statements(errors, calls or {}):
-        text += f"; {rejected}"
+    rejected = rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
+    text += rejected
     if raised := next(filter(_is_in_scenario, errors), None):  # a mistake is to be corrected, not allowed
         if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
             text += f"; also {place}"

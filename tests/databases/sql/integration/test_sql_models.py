@@ -216,7 +216,9 @@ def test_a_load_that_inserts_zero_into_an_auto_increment_key_says_what_works(ser
     async def add(db, draw, first):
         await db.sql(f"INSERT INTO {table} VALUES ($1)", draw.number + first)
 
-    assert "draw.number + 1" in load(server, scenario).problems[0].text
+    for batch_size in (5, 1):  # all batches fail, or only one
+        summary = load(server, scenario, dropdata=True, **{"batch.size": batch_size})
+        assert "draw.number + 1" in summary.problems[0].text
     assert load(server, scenario, first=1, dropdata=True).records == 5
 
 
