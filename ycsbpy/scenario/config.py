@@ -98,9 +98,13 @@ class ScenarioConfig(LoadConfig):
             oltp_rules.check_may_drop(self)
 
     def for_command(self, command: Command) -> Config:
-        config = index_first.for_load_in_parts(self) if command == "load" else self
-        if oltp_rules.is_oltp(self):
-            config = oltp_rules.for_load(config) if command == "load" else oltp_rules.for_run(self)
+        config: Config = self
+        if command == "load":
+            config = index_first.for_load_in_parts(self)
+            if oltp_rules.is_oltp(self):
+                config = oltp_rules.for_load(config, is_partial=bool(self.dividing_property()))
+        elif oltp_rules.is_oltp(self):
+            config = oltp_rules.for_run(self)
         assert isinstance(config, ScenarioConfig)
         return config._with_blocks(command)  # noqa: SLF001  of the same class
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.config import Rank, Setting
 from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
-from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.model_identity import IDENTITIES, identity_of
 
 if TYPE_CHECKING:
@@ -29,6 +29,9 @@ __all__ = [
     "with_sysbench_names",
     "without_unused_steps",
 ]
+
+_ROWS_IN_BATCH = 1000
+"""Also for small tables, because TiDB needs much more CPU for many small transactions."""
 
 
 def is_oltp(config: Config) -> bool:
@@ -57,12 +60,14 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
     return scenario
 
 
-def for_load(config: Config) -> Config:
+def for_load(config: Config, *, is_partial: bool) -> Config:
     """Return the configuration of a load. Raises ``UsageError`` if the tables are sysbench's."""
     if config.value("table_prefix"):
         raise config.error(
             "table_prefix", "is for tables that sysbench has prepared; leave it out to load ycsbpy's own"
         )
+    if not config.was_set("batch.size") and not is_partial:  # the shards of all releases must divide a load alike
+        config = config.with_value("batch.size", str(_ROWS_IN_BATCH), DEFAULT_BLOCKS)
     if config.value("rand_type") != config.value("load_rand_type") and config.was_set("rand_type"):
         return config.with_warning("rand_type: is for runs; load_rand_type sets the distribution of k in a load")
     return config
