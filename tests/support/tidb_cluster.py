@@ -23,7 +23,7 @@ class TiDB(MariaDB):
     settings = "enable-telemetry = false\n[security]\nenable-sem = true\n"
 
     @classmethod
-    def missing(cls):
+    def missing(cls) -> str:
         if not os.access(os.environ.get(TIDB_SERVER, ""), os.X_OK):
             return f"it needs a real TiKV and TiDB: {TIDB_SERVER} names no program"
         return missing_programs() or super().missing()
@@ -70,7 +70,7 @@ class SingleTiDB(TiDB):
     settings = "enable-telemetry = false\n"
 
     @classmethod
-    def missing(cls):
+    def missing(cls) -> str:
         if not os.access(os.environ.get(TIDB_SERVER, ""), os.X_OK):
             return f"it needs a real TiDB: {TIDB_SERVER} names no program"
         return MariaDB.missing()
