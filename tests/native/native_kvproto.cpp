@@ -15,6 +15,7 @@
 #include "tikv/regions/backoff.hpp"
 #include "tikv/regions/memcomparable.hpp"
 #include "tikv/regions/verdict.hpp"
+#include "tikv/worker/row_check.hpp"
 #include "tikv/worker/row_update.hpp"
 
 using namespace ycsbpy;
@@ -244,26 +245,32 @@ void test_verdicts() {
     }
 }
 
+std::string row_of(std::initializer_list<std::pair<int, std::string>> fields) {
+    std::string row(256, '\0');
+    char* out = row.data();
+    for (const auto& [column, value] : fields) {
+        out = row::write_header(column, value.size(), out);
+        std::memcpy(out, value.data(), value.size());
+        out += value.size();
+    }
+    row.resize(static_cast<std::size_t>(out - row.data()));
+    return row;
+}
+
+std::string changed_row(std::string_view row, engine::RowLayout& layout, const std::vector<ValuePlan>& plans) {
+    const engine::RowUpdate update(row, layout, plans);
+    std::vector<char> out(update.size());  // exactly, for ASan
+    update.write(out.data(), [](const ValuePlan& plan, char* place) {
+        std::memset(place, 'N', plan.length);
+        return place + plan.length;
+    });
+    return std::string(out.begin(), out.end());
+}
+
 void test_row_update() {
-    const auto row_of = [](std::initializer_list<std::pair<int, std::string>> fields) {
-        std::string row(256, '\0');
-        char* out = row.data();
-        for (const auto& [column, value] : fields) {
-            out = row::write_header(column, value.size(), out);
-            std::memcpy(out, value.data(), value.size());
-            out += value.size();
-        }
-        row.resize(static_cast<std::size_t>(out - row.data()));
-        return row;
-    };
-    const auto changed = [](std::string_view row, std::vector<ValuePlan> plans) {
-        const engine::RowUpdate update(row, plans);
-        std::vector<char> out(update.size());  // exactly, for ASan
-        update.write(out.data(), [](const ValuePlan& plan, char* place) {
-            std::memset(place, 'N', plan.length);
-            return place + plan.length;
-        });
-        return std::string(out.begin(), out.end());
+    engine::RowLayout layout;
+    const auto changed = [&](std::string_view row, const std::vector<ValuePlan>& plans) {
+        return changed_row(row, layout, plans);
     };
     const std::string old = row_of({{0, "zero"}, {1, ""}, {9, "kept"}});
     CHECK(changed(old, {{0, 0, 2}}) == row_of({{0, "NN"}, {1, ""}, {9, "kept"}}));
@@ -275,9 +282,9 @@ void test_row_update() {
     CHECK(changed(std::string(1, '\0'), {}) == std::string(1, '\0'));
     CHECK(changed(std::string(1, '\0'), {{0, 0, 1}}) == row_of({{0, "N"}}));
 
-    const auto with_named = [](std::string_view row, const std::string& given) {
+    const auto with_named = [&](std::string_view row, const std::string& given) {
         const std::vector<ValuePlan> plans{{0, row::kNamed, static_cast<std::uint32_t>(given.size())}};
-        const engine::RowUpdate update(row, plans, given);
+        const engine::RowUpdate update(row, layout, plans, given);
         std::vector<char> out(update.size());
         update.write(out.data(), [&](const ValuePlan&, char* place) { return std::ranges::copy(given, place).out; });
         return std::string(out.begin(), out.end());
@@ -290,6 +297,43 @@ void test_row_update() {
     CHECK(with_named(cart, named("cart", "new")) ==
           row_of({{0, named("car", "in a column")}, {kNamed + 7, named("cart", "new")}}));
     CHECK(with_named(cart, named("car", "new")) == cart + row_of({{kNamed + 8, named("car", "new")}}));
+}
+
+/// Check that a row has the same problem, and gets the same update, whichever row was read before it.
+void check_row_after(std::string_view earlier, std::string_view later) {
+    const std::vector<char> exact(later.begin(), later.end());  // for ASan
+    const std::string_view row(exact.data(), exact.size());
+    engine::RowLayout fresh;
+    engine::RowLayout used;
+    static_cast<void>(engine::row_problem(earlier, used));
+    const std::string problem = engine::row_problem(row, fresh);
+    CHECK(engine::row_problem(row, used) == problem);
+    CHECK(engine::row_problem(row, used) == problem);  // and after itself
+    if (problem.empty()) {
+        CHECK(changed_row(row, used, {{0, 1, 3}}) == changed_row(row, fresh, {{0, 1, 3}}));
+    }
+}
+
+void test_row_layout() {
+    const std::string usual = row_of({{0, "zero"}, {1, std::string(64, 'x')}, {2, "last"}});
+    engine::RowLayout layout;
+    CHECK(engine::row_problem(usual, layout).empty());
+    CHECK(engine::row_problem(usual.substr(0, 8) + '\x09' + usual.substr(9), layout) ==
+          "row: no a column's number (0x08), at byte 8");
+
+    const std::string short_end = row_of({{0, "zero"}, {1, "a"}});
+    const std::string long_header = row_of({{1 << 30, "far"}, {1, "not in order"}});
+    for (const std::string& row : {usual, short_end, long_header, std::string(1, row::kEmptyRow)}) {
+        for (std::size_t at = 0; at != row.size(); ++at) {
+            check_row_after(row, row.substr(0, at));
+            for (int bit = 0; bit != 8; ++bit) {
+                std::string other = row;
+                other[at] = static_cast<char>(other[at] ^ (1 << bit));
+                check_row_after(row, other);
+                check_row_after(other, row);
+            }
+        }
+    }
 }
 
 }  // namespace
@@ -305,6 +349,7 @@ int main() {
     test_region_errors();
     test_verdicts();
     test_row_update();
+    test_row_layout();
     std::puts("ok");
     return 0;
 }

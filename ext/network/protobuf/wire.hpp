@@ -120,7 +120,19 @@ class Reader {
         if (_at != _end && static_cast<unsigned char>(*_at) < 0x80) [[likely]] {
             return static_cast<unsigned char>(*_at++);
         }
-        return long_varint();
+        if (_end - _at >= 2 && static_cast<unsigned char>(_at[1]) < 0x80) {  // such as the length of a row
+            const auto low = static_cast<std::uint64_t>(_at[0] & 0x7F);
+            const auto high = static_cast<std::uint64_t>(_at[1]);
+            _at += 2;
+            return low | high << 7;
+        }
+        const Varint read = long_varint(_at, _end);
+        if (read.end == nullptr) {
+            _good = false;
+        } else {
+            _at = read.end;
+        }
+        return read.value;
     }
 
     [[nodiscard]] bool done() const noexcept { return _at == _end || !_good; }
@@ -128,10 +140,15 @@ class Reader {
   private:
     static constexpr std::ptrdiff_t kLongestVarint = 10;
 
-    /// Not part of `varint`, so that the compiler inlines the usual case.
-    [[nodiscard, gnu::noinline]] std::uint64_t long_varint() noexcept {
-        const char* at = _at;  // a local can stay in a register
-        const char* const end = _end - at > kLongestVarint ? at + kLongestVarint : _end;
+    struct Varint {
+        std::uint64_t value;
+        const char* end;  ///< null: the varint is invalid
+    };
+
+    /// Not part of `varint`, so that the compiler inlines the usual cases. Static, so that the reader can stay in
+    /// registers.
+    [[nodiscard, gnu::noinline]] static Varint long_varint(const char* at, const char* message_end) noexcept {
+        const char* const end = message_end - at > kLongestVarint ? at + kLongestVarint : message_end;
         std::uint64_t value = 0;
         for (unsigned shift = 0; at != end; shift += 7) {
             const auto byte = static_cast<unsigned char>(*at++);
@@ -140,12 +157,10 @@ class Reader {
                 if (shift == 63 && byte > 1) {
                     break;
                 }
-                _at = at;
-                return value;
+                return {value, at};
             }
         }
-        _good = false;
-        return 0;
+        return {0, nullptr};
     }
     bool fail() noexcept {
         _good = false;

@@ -115,6 +115,23 @@ class BatchReader {
     /// and responses differ. `on_answer` may already have been called for some responses then.
     template <class OnAnswer>
     [[nodiscard]] bool read(std::string_view message, OnAnswer&& on_answer) {
+        if (!collect(message)) {
+            return false;
+        }
+        for (std::size_t i = 0; i < _ids.size(); ++i) {
+            Answer answer;
+            if (!read_response(_responses[i], answer)) {
+                return false;
+            }
+            on_answer(_ids[i], answer);
+        }
+        return true;
+    }
+
+  private:
+    // Both functions are flattened, so that their readers stay in registers.
+
+    [[nodiscard, gnu::flatten]] bool collect(std::string_view message) {
         _responses.clear();
         _ids.clear();
         Reader reader(message);
@@ -133,21 +150,10 @@ class BatchReader {
                 }
             }
         }
-        if (!reader.good() || _ids.size() != _responses.size()) {
-            return false;
-        }
-        for (std::size_t i = 0; i < _ids.size(); ++i) {
-            Answer answer;
-            if (!read_response(_responses[i], answer)) {
-                return false;
-            }
-            on_answer(_ids[i], answer);
-        }
-        return true;
+        return reader.good() && _ids.size() == _responses.size();
     }
 
-  private:
-    [[nodiscard]] static bool read_response(std::string_view bytes, Answer& answer) noexcept {
+    [[nodiscard, gnu::flatten]] static bool read_response(std::string_view bytes, Answer& answer) noexcept {
         Reader reader(bytes);
         Field field;
         bool good = true;

@@ -6,6 +6,9 @@
 //
 // The size of each command is computed first, so its length can be written before it, and values can be generated in
 // place. `close` appends the ids of all commands as a packed field.
+//
+// The usual commands are flattened, so that their tags are constants. The engine is so large that the compiler would
+// not inline even the smallest functions here.
 #pragma once
 
 #include <cstddef>
@@ -101,8 +104,8 @@ inline char* write_key_command(char* out, std::string_view context, const SplitK
 }
 
 /// Get or delete one key.
-inline void raw_key(http2::Buffer& batch, Command command, std::string_view context, const SplitKey& key,
-                    const RawOptions& options = {}) {
+[[gnu::flatten]] inline void raw_key(http2::Buffer& batch, Command command, std::string_view context,
+                                     const SplitKey& key, const RawOptions& options = {}) {
     const std::size_t size =
         key_command_size(context, key) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
     char* const out = write_key_command(open(batch, command, size), context, key);
@@ -111,8 +114,8 @@ inline void raw_key(http2::Buffer& batch, Command command, std::string_view cont
 
 /// Returns where to write the value. The caller must write exactly `value_size` bytes before it changes the batch
 /// again.
-[[nodiscard]] inline char* raw_put(http2::Buffer& batch, std::string_view context, const SplitKey& key,
-                                   std::size_t value_size, const RawOptions& options = {}) {
+[[nodiscard, gnu::flatten]] inline char* raw_put(http2::Buffer& batch, std::string_view context, const SplitKey& key,
+                                                 std::size_t value_size, const RawOptions& options = {}) {
     const std::size_t size = key_command_size(context, key) + text_field_size(4, options.cf) +
                              number_field_size(5, options.ttl) + number_field_size(6, options.is_atomic) +
                              bytes_field_size(3, value_size);

@@ -34,7 +34,8 @@ struct Prewrite {
 namespace commands {
 
 /// Read a key as of `version`.
-inline void kv_get(http2::Buffer& batch, std::string_view context, const SplitKey& key, std::uint64_t version) {
+[[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const SplitKey& key,
+                                    std::uint64_t version) {
     const std::size_t size = key_command_size(context, key) + number_field_size(3, version);
     write_number_field(write_key_command(open(batch, Command::kv_get, size), context, key), 3, version);
 }
@@ -200,7 +201,7 @@ struct Prewritten {
     std::uint64_t one_pc_commit_ts = 0;  ///< already committed
 };
 
-[[nodiscard]] inline Prewritten read_prewritten(std::string_view body) noexcept {
+[[nodiscard, gnu::flatten]] inline Prewritten read_prewritten(std::string_view body) noexcept {
     Prewritten prewritten;
     Reader reader(body);
     for (Field field; reader.next(field);) {

@@ -242,7 +242,8 @@ class RegionSnapshot {
         return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->place_of(key) + 1;
     }
 
-    void find_group(std::span<const std::string_view> keys, std::span<const CachedRegion*> regions) const {
+    [[gnu::flatten]] void find_group(std::span<const std::string_view> keys,
+                                     std::span<const CachedRegion*> regions) const {
         std::array<std::size_t, kGroup> places;
         for (std::size_t i = 0; i != keys.size(); ++i) {
             places[i] = leaf_of(keys[i]);

@@ -19,8 +19,8 @@ namespace ycsbpy::engine {
 
 class CommandWriter {
   public:
-    CommandWriter(const Plan& plan, const OperationSource& source)
-        : _plan(plan), _source(source), _options{plan.column_family, plan.ttl} {}
+    CommandWriter(const Plan& plan, const OperationSource& source, RowLayout& layout)
+        : _plan(plan), _source(source), _layout(layout), _options{plan.column_family, plan.ttl} {}
 
     /// Write the request of a client without batches.
     void write(const Client& client, http2::Buffer& out, std::string_view context) const {
@@ -72,7 +72,7 @@ class CommandWriter {
             write_row(client.op, client.key, place_for(OperationSource::row_size(client.op)));
             return;
         }
-        const RowUpdate update(client.row, client.op.values, client.op.given);
+        const RowUpdate update(client.row, _layout, client.op.values, client.op.given);
         write_changed(update, client.op, client.key, place_for(update.size()));
     }
 
@@ -89,7 +89,7 @@ class CommandWriter {
         std::vector<RowUpdate> changed;
         changed.reserve(part.rows.size());
         for (std::size_t i = 0; i < part.rows.size(); ++i) {
-            changed.emplace_back(row(i).value, row(i).op.values, row(i).op.given);
+            changed.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.given);
         }
         write([&](std::size_t i) { return changed[i].size(); },
               [&](std::size_t i, char* place) { return write_changed(changed[i], row(i).op, row(i).key, place); });
@@ -97,7 +97,7 @@ class CommandWriter {
 
     /// The new content of a row after its update is applied.
     [[nodiscard]] std::string changed(const BatchRow& row) const {
-        const RowUpdate update(row.value, row.op.values, row.op.given);
+        const RowUpdate update(row.value, _layout, row.op.values, row.op.given);
         std::string made(update.size(), '\0');
         write_changed(update, row.op, row.key, made.data());
         return made;
@@ -134,6 +134,7 @@ class CommandWriter {
 
     const Plan& _plan;
     const OperationSource& _source;
+    RowLayout& _layout;
     kvproto::RawOptions _options;
 };
 

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -256,7 +257,7 @@ class Connections {
     std::size_t _width;
     std::size_t _fill;
     std::vector<std::byte> _room;
-    std::unordered_map<std::uint64_t, Pool> _pools;
+    std::map<std::uint64_t, Pool> _pools;  ///< a hash table would need a division for each command
     std::vector<std::unique_ptr<Connection>> _all;
     std::vector<bool> _is_dirty;
     std::vector<bool> _watches_write;

@@ -38,7 +38,7 @@ class DataChecks {
             return wrong(strictly_checked(op, key, value));  // also finds values that cannot be decoded
         }
         if (value != nullptr) {
-            if (std::string problem = row_problem(*value); !problem.empty()) {
+            if (std::string problem = row_problem(*value, self()._row_layout); !problem.empty()) {
                 return {"bad_row", std::move(problem)};
             }
         }

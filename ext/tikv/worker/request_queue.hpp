@@ -141,7 +141,7 @@ class RequestQueue {
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     std::vector<Queued> _queue;
-    std::array<std::string, kGroup> _room;  ///< for the keys of a group
+    std::array<http2::Buffer, kGroup> _room;  ///< for the keys of a group
 };
 
 }  // namespace ycsbpy::engine

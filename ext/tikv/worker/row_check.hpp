@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -11,20 +10,14 @@
 #include "common/generators/row_codec.hpp"
 #include "common/generators/values.hpp"
 #include "common/generators/workload_spec.hpp"
+#include "tikv/worker/row_layout.hpp"
 
 namespace ycsbpy::engine {
 
-[[nodiscard]] inline std::span<const unsigned char> as_row(std::string_view value) noexcept {
-    return {reinterpret_cast<const unsigned char*>(value.data()), value.size()};
-}
-
-/// Why a value cannot be decoded as a row; empty if it can.
-[[nodiscard]] inline std::string row_problem(std::string_view value) {
+/// Why a value cannot be decoded as a row; empty if it can. `layout` is kept from row to row.
+[[nodiscard]] inline std::string row_problem(std::string_view value, RowLayout& layout) {
     try {
-        row::Reader reader(as_row(value));
-        while (!reader.done()) {
-            static_cast<void>(reader.next());
-        }
+        layout.read(value);
     } catch (const std::invalid_argument& error) {
         return error.what();
     }

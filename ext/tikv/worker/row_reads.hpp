@@ -50,7 +50,7 @@ class RowReads {
             if (pair.has_error) {
                 problem = "the store could not read a row";
             } else if (problem.empty()) {
-                problem = row_problem(pair.value);
+                problem = row_problem(pair.value, self()._row_layout);
             }
         });
         if (!good || !problem.empty()) {

@@ -15,15 +15,17 @@
 
 #include "common/generators/operation.hpp"
 #include "common/generators/row_codec.hpp"
-#include "tikv/worker/row_check.hpp"
+#include "tikv/worker/row_layout.hpp"
 
 namespace ycsbpy::engine {
 
 class RowUpdate {
   public:
-    /// `given` are the bytes of a given operation, which have the names of its fields that are not configured.
-    RowUpdate(std::string_view row, const std::vector<ValuePlan>& changes, std::span<const char> given = {}) {
-        if (changes.size() != 1 || changes.front().field >= row::kNamed || !cut_at(row, changes.front())) {
+    /// `layout` is kept from row to row. `given` are the bytes of a given operation, which have the names of its fields
+    /// that are not configured.
+    RowUpdate(std::string_view row, RowLayout& layout, const std::vector<ValuePlan>& changes,
+              std::span<const char> given = {}) {
+        if (changes.size() != 1 || changes.front().field >= row::kNamed || !cut_at(row, layout, changes.front())) {
             take_apart(row, changes, given);
         }
     }
@@ -64,29 +66,17 @@ class RowUpdate {
 
     /// The usual case: the columns are in order, and the one that changes exists. Then the others are copied in two
     /// pieces. Returns false otherwise.
-    [[nodiscard]] bool cut_at(std::string_view row, const ValuePlan& change) {
-        row::Reader reader(as_row(row));
-        std::int64_t last = -1;
-        std::size_t begin = 0;
-        bool is_found = false;
-        while (!reader.done()) {
-            const row::Field field = reader.next();
-            if (field.column <= last) {
-                return false;
-            }
-            if (field.column == static_cast<std::int64_t>(change.field)) {
-                _before = row.substr(0, begin);
-                _after = row.substr(reader.position());
-                is_found = true;
-            }
-            last = field.column;
-            begin = reader.position();
+    [[nodiscard]] bool cut_at(std::string_view row, RowLayout& layout, const ValuePlan& change) {
+        layout.read(row);
+        const RowLayout::Place* const place = layout.find_in_order(change.field);
+        if (place == nullptr) {
+            return false;
         }
-        if (is_found) {
-            _only = &change;
-            _size = _before.size() + row::header_size(change.field, change.length) + change.length + _after.size();
-        }
-        return is_found;
+        _before = row.substr(0, place->begin);
+        _only = &change;
+        _after = row.substr(place->end);
+        _size = _before.size() + row::header_size(change.field, change.length) + change.length + _after.size();
+        return true;
     }
 
     /// Change the field that has the name with which the new value begins, or add it after all others.

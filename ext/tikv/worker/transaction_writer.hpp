@@ -139,8 +139,8 @@ class TransactionWriter {
     };
 
     /// Prewrite one key. Returns where to write its value, which has `size` bytes.
-    char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out, std::string_view context,
-                       kvproto::MutationOp op, std::size_t size) const {
+    [[gnu::flatten]] char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out,
+                                        std::string_view context, kvproto::MutationOp op, std::size_t size) const {
         const kvproto::SplitKey key{_plan.key_prefix, client.key};
         const kvproto::Prewrite prewrite = prewrite_of(txn, key, client.sent_ns - client.start_ns, 1, true, true);
         char* value = nullptr;

@@ -59,7 +59,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     Worker(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
            std::uint32_t connections)
         : ClientLoop(shared, number, source, shared.plan.calls == nullptr ? clients : 0),
-          _writer(_plan, _source),
+          _writer(_plan, _source, _row_layout),
           _transaction_writer(_plan, _writer),
           _regions(shared.regions),
           _chance(SplitMix64{mix64(number + 1), kGolden}),
@@ -340,10 +340,14 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     // ---- requests
 
     /// The client's key with the table's prefix. `room` stores it if necessary.
-    [[nodiscard]] std::string_view whole_key(const Client& client, std::string& room) const {
-        return client.stage == Stage::scan || _plan.key_prefix.empty()
-                   ? client.key
-                   : room.assign(_plan.key_prefix).append(client.key);
+    [[nodiscard, gnu::flatten]] std::string_view whole_key(const Client& client, http2::Buffer& room) const {
+        if (client.stage == Stage::scan || _plan.key_prefix.empty()) {
+            return client.key;
+        }
+        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        room.clear();
+        key.write(reinterpret_cast<char*>(room.extend(key.size())));
+        return http2::as_text(room.view());
     }
     /// The same, valid until the next call.
     [[nodiscard]] std::string_view whole_key(const Client& client) { return whole_key(client, _whole_key); }
@@ -430,13 +434,14 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         end_operation(client, index, outcome, error, detail, now);
     }
 
+    RowLayout _row_layout;
     CommandWriter _writer;
     TransactionWriter _transaction_writer;
     tikv::RegionReader _regions;
     SplitMix64 _chance;
     Connections<Worker> _links;
     Timestamps<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
-    std::string _whole_key;
+    http2::Buffer _whole_key;
     StoreCounts _store_counts;
     TimeSums _times;
     KeySample _key_sample{_number};
