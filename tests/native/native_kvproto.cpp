@@ -38,6 +38,24 @@ std::string_view text(const http2::Buffer& buffer) {
 
 const std::string kContext = from_hex("08021204080110011a040803100170b0ea01");
 
+void test_varints() {
+    for (unsigned bits = 1; bits <= 64; ++bits) {
+        for (const std::uint64_t value : {std::uint64_t{1} << (bits - 1), ~std::uint64_t{0} >> (64 - bits)}) {
+            char room[10];
+            const std::string_view bytes(room, kvproto::write_varint(room, value));
+            CHECK(bytes.size() == kvproto::varint_size(value));
+            kvproto::Reader whole(bytes);
+            CHECK(whole.varint() == value && whole.good() && whole.done());
+            kvproto::Reader truncated(bytes.substr(0, bytes.size() - 1));
+            CHECK(truncated.varint() == 0 && !truncated.good());
+        }
+    }
+    for (const std::string& too_long : {from_hex("ffffffffffffffffff02"), from_hex("8080808080808080808000")}) {
+        kvproto::Reader reader(too_long);
+        CHECK(reader.varint() == 0 && !reader.good());
+    }
+}
+
 void test_context() {
     kvproto::ContextSpec spec;
     spec.region_id = 2;
@@ -339,6 +357,7 @@ void test_row_layout() {
 }  // namespace
 
 int main() {
+    test_varints();
     test_context();
     test_batch();
     test_options();

@@ -36,13 +36,7 @@ class Buffer {
 
     void reserve(std::size_t capacity) {
         if (capacity > _capacity) {
-            const std::size_t grown = std::max({capacity, _capacity * 2, std::size_t{256}});
-            auto bytes = std::make_unique_for_overwrite<std::byte[]>(grown);
-            if (_size != 0) {
-                std::memcpy(bytes.get(), _bytes.get(), _size);
-            }
-            _bytes = std::move(bytes);
-            _capacity = grown;
+            grow(capacity);
         }
     }
 
@@ -69,6 +63,17 @@ class Buffer {
     }
 
   private:
+    /// Not part of `reserve`, so that the compiler inlines only the usual case.
+    [[gnu::noinline]] void grow(std::size_t capacity) {
+        const std::size_t grown = std::max({capacity, _capacity * 2, std::size_t{256}});
+        auto bytes = std::make_unique_for_overwrite<std::byte[]>(grown);
+        if (_size != 0) {
+            std::memcpy(bytes.get(), _bytes.get(), _size);
+        }
+        _bytes = std::move(bytes);
+        _capacity = grown;
+    }
+
     std::unique_ptr<std::byte[]> _bytes;
     std::size_t _size = 0;
     std::size_t _capacity = 0;

@@ -19,7 +19,8 @@ enum class WireType : std::uint8_t { varint = 0, fixed64 = 1, bytes = 2, group =
 // ---- writing
 
 [[nodiscard]] constexpr std::size_t varint_size(std::uint64_t value) noexcept {
-    return (static_cast<std::size_t>(std::bit_width(value | 1)) + 6) / 7;
+    const auto bits = static_cast<std::size_t>(std::bit_width(value | 1));
+    return bits * 9 / 64 + 1;  // for up to 64 bits, this equals bits / 7 rounded up, and is cheaper
 }
 
 inline char* write_varint(char* out, std::uint64_t value) noexcept {
@@ -138,8 +139,6 @@ class Reader {
     [[nodiscard]] bool done() const noexcept { return _at == _end || !_good; }
 
   private:
-    static constexpr std::ptrdiff_t kLongestVarint = 10;
-
     struct Varint {
         std::uint64_t value;
         const char* end;  ///< null: the varint is invalid
@@ -147,10 +146,13 @@ class Reader {
 
     /// Not part of `varint`, so that the compiler inlines the usual cases. Static, so that the reader can stay in
     /// registers.
-    [[nodiscard, gnu::noinline]] static Varint long_varint(const char* at, const char* message_end) noexcept {
-        const char* const end = message_end - at > kLongestVarint ? at + kLongestVarint : message_end;
+    [[nodiscard, gnu::noinline]] static Varint long_varint(const char* at, const char* end) noexcept {
         std::uint64_t value = 0;
-        for (unsigned shift = 0; at != end; shift += 7) {
+#pragma GCC unroll 10
+        for (unsigned shift = 0; shift < 64; shift += 7) {
+            if (at == end) {
+                break;
+            }
             const auto byte = static_cast<unsigned char>(*at++);
             value |= static_cast<std::uint64_t>(byte & 0x7F) << shift;
             if (byte < 0x80) {

@@ -56,6 +56,9 @@ class CommonStart {
 template <class Keys>
 [[nodiscard]] std::size_t count_up_to(std::string_view key, const CommonStart& start,
                                       std::span<const std::uint64_t> heads, const Keys& keys) {
+    if (heads.empty()) {
+        return 0;
+    }
     if (const int order = start.compare(key); order != 0) {
         return order < 0 ? 0 : heads.size();
     }

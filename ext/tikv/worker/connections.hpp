@@ -48,7 +48,7 @@ class Connections {
     [[nodiscard]] Connection& at(std::uint32_t number) noexcept { return *_all[number]; }
 
     /// The connection to use for the next command to a store. Opens one if necessary.
-    [[nodiscard]] std::uint32_t connection_to(std::uint64_t store_id, const std::string& address) {
+    [[nodiscard, gnu::flatten]] std::uint32_t connection_to(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
         if (pool.numbers.empty()) {
             pool.numbers.resize(_width, kNone);
@@ -110,8 +110,7 @@ class Connections {
 
     /// Mark a connection that has data to write or was lost, so that the next `flush` handles it.
     void mark_dirty(std::uint32_t number) {
-        if (!_is_dirty[number]) {
-            _is_dirty[number] = true;
+        if (!std::exchange(_states[number].is_dirty, true)) {
             _dirty.push_back(number);
         }
     }
@@ -119,9 +118,10 @@ class Connections {
     /// Write all pending data. Returns whether connections were lost; the owner must then call `take_lost`, and flush
     /// again because retries may have produced new data.
     [[nodiscard]] bool flush() {
-        const auto dirty = std::exchange(_dirty, {});
-        for (const std::uint32_t number : dirty) {
-            _is_dirty[number] = false;
+        _flushing.clear();
+        std::swap(_flushing, _dirty);
+        for (const std::uint32_t number : _flushing) {
+            _states[number].is_dirty = false;
             if (_all[number] != nullptr) {
                 flush(number);
             }
@@ -179,6 +179,13 @@ class Connections {
         std::size_t next = 0;
     };
 
+    /// What the event loop knows about a connection.
+    struct State {
+        std::uint32_t watched = 0;  ///< the connection's `sockets()` when its socket was registered
+        bool watches_write = false;
+        bool is_dirty = false;
+    };
+
     /// How many commands go to one connection before the next is used: its share of the clients, so that all
     /// connections are used if there are many clients, but at least `kFewest`.
     [[nodiscard]] static std::size_t fill_of(std::uint32_t width, std::uint64_t clients) noexcept {
@@ -190,20 +197,18 @@ class Connections {
                _all[number]->store_id() == store_id && _all[number]->address() == address;
     }
 
-    [[nodiscard]] std::uint32_t connect(std::uint64_t store_id, const std::string& address) {
+    [[nodiscard, gnu::noinline]] std::uint32_t connect(std::uint64_t store_id, const std::string& address) {
         std::uint32_t number = 0;
         if (_free.empty()) {
             number = static_cast<std::uint32_t>(_all.size());
             _all.emplace_back();
-            _is_dirty.push_back(false);
-            _watches_write.push_back(false);
-            _watched.push_back(0);
+            _states.emplace_back();
         } else {
             number = _free.back();
             _free.pop_back();
         }
         _all[number] = std::make_unique<Connection>(_owner, store_id, address, _tls);
-        _watched[number] = 0;
+        _states[number].watched = 0;
         if (auto endpoints = loop::endpoints_of(address, AI_NUMERICHOST); !endpoints.empty()) {
             _all[number]->dial(std::move(endpoints));
         } else {
@@ -238,13 +243,14 @@ class Connections {
             return;
         }
         const bool wants = connection.wants_write() || connection.is_connecting();
-        if (_watched[number] != connection.sockets()) {  // the old socket, if any, is closed
-            _watched[number] = connection.sockets();
-            _watches_write[number] = wants;
+        State& state = _states[number];
+        if (state.watched != connection.sockets()) {  // the old socket, if any, is closed
+            state.watched = connection.sockets();
+            state.watches_write = wants;
             _reactor.add(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U), _first_id + number);
         }
-        if (wants != _watches_write[number]) {
-            _watches_write[number] = wants;
+        if (wants != state.watches_write) {
+            state.watches_write = wants;
             _reactor.change(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U), _first_id + number);
         }
     }
@@ -259,12 +265,11 @@ class Connections {
     std::vector<std::byte> _room;
     std::map<std::uint64_t, Pool> _pools;  ///< a hash table would need a division for each command
     std::vector<std::unique_ptr<Connection>> _all;
-    std::vector<bool> _is_dirty;
-    std::vector<bool> _watches_write;
-    std::vector<std::uint32_t> _watched;  ///< `sockets()` of each connection when its socket was registered
+    std::vector<State> _states;
     std::shared_ptr<const loop::Nudge> _looked_up = std::make_shared<const loop::Nudge>();
     std::unordered_map<std::uint32_t, std::shared_ptr<loop::Lookup>> _lookups;
     std::vector<std::uint32_t> _dirty;
+    std::vector<std::uint32_t> _flushing;  ///< swapped with `_dirty`, so that `flush` does not allocate
     std::vector<std::uint32_t> _free;
     std::vector<std::uint32_t> _lost;
 };

@@ -237,7 +237,7 @@ class StoreConnection final : public ServerStream {
     }
 
     /// A command has ended. Returns the client that waits for it, or `kNoClient`.
-    [[nodiscard]] std::uint32_t free_slot(std::uint64_t id) {
+    [[nodiscard, gnu::flatten]] std::uint32_t free_slot(std::uint64_t id) {
         const std::uint32_t slot = slot_of(id);
         if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {
             return kNoClient;  // not a command in flight
