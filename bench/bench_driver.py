@@ -4,6 +4,10 @@
     python bench/bench_driver.py --quick                            # only the cases with requirements
     python bench/bench_driver.py --txn                              # transactions instead of raw calls
     YCSBPY_GO_YCSB=/path/to/go-ycsb python bench/bench_driver.py    # with go-ycsb
+    python bench/bench_driver.py --drivers native --against /other/.venv/bin/python --rounds 10 --scale 0.2
+
+``--against`` compares this ycsbpy with other installations, in workload A with 64 clients: raw and in transactions.
+No requirement applies to the other installations.
 
 Requirements for the native driver (exit code 1 if one is not met):
 
@@ -12,7 +16,7 @@ Requirements for the native driver (exit code 1 if one is not met):
 2. One thread of the driver: at least 300,000 operations per second.
 3. A load by 16 clients with 16 connections to each of three stores: at most 10 us of CPU per record.
 4. One client: a median latency at most 15 us above that of bare TCP.
-5. With ``--txn``, in workload A with at least 64 operations in flight per connection: at most a twentieth of the CPU of
+5. Transactions, in workload A with at least 64 operations in flight per connection: at most a twentieth of the CPU of
    any other client, and at most 1/20 of go-ycsb's. The other requirements are for raw calls.
 
 The server is a ``NullCluster``: a PD and one native thread with TiKV's protocol. It returns the same row for every read
@@ -20,7 +24,7 @@ and acknowledges every write. Each measurement is a complete command in its own 
 engine, and counted as ``contestants.py`` says. go-ycsb always has one connection to each store. The contestants take
 turns within a round, and the tables show the median of the rounds. "Bare TCP" is ``echo.cpp``. It exchanges as many
 messages and bytes per operation as the native driver did in the same case, with the same number of connections and of
-operations in flight. This is the minimum for a client without any protocol or logic. With ``--txn`` there is no such
+operations in flight. This is the minimum for a client without any protocol or logic. For transactions there is no such
 comparison. PD is a Python process, and limits the rate of transactions.
 
 Processors are kept awake during all measurements (see ``awake.py``), because a store under load does not sleep either.
@@ -51,6 +55,8 @@ RECORDS = 100_000
 FLOOR = "bare TCP"
 NATIVE = "native"
 GO = "go-ycsb"
+OTHER_BUILD = "native of "
+"""The name of another installation begins with this, and ends with the path of its Python."""
 SEVERAL = 3
 TXN_COUNT = 500_000
 
@@ -60,11 +66,14 @@ class Cell(NamedTuple):
     clients: int
     connections: int
     stores: int = 1
+    txn: bool = False
+    scale: float = 1.0
 
     @property
     def label(self) -> str:
         where = f", {self.stores} stores" if self.stores > 1 else ""
-        return f"{self.phase}, {self.clients} / {self.connections}{where}"
+        mode = " in transactions" if self.txn else ""
+        return f"{self.phase}{mode}, {self.clients} / {self.connections}{where}"
 
     @property
     def crowded(self) -> bool:
@@ -73,11 +82,16 @@ class Cell(NamedTuple):
 
     def count(self, contestant: str) -> int:
         """The number of operations: enough for some seconds with the fast contestants, and fewer for the slow ones."""
-        if contestant == NATIVE:
-            return {1: 40_000, 16: 500_000}.get(self.clients, 1_500_000)
-        if self.clients == 1:
-            return 10_000
-        return 80_000 if contestant == GO else 10_000
+        count = 10_000
+        if is_native(contestant):
+            count = TXN_COUNT if self.txn else {1: 40_000, 16: 500_000}.get(self.clients, 1_500_000)
+        elif contestant == GO and self.clients > 1:
+            count = 80_000
+        return max(round(count * self.scale), 2 * self.clients)
+
+
+def is_native(contestant: str) -> bool:
+    return contestant == NATIVE or contestant.startswith(OTHER_BUILD)
 
 
 GRID = [
@@ -91,7 +105,8 @@ QUICK = [
     Cell("A", 16, 16),
     Cell("load", 16, 16, SEVERAL),
 ]
-TXN = [*(Cell(phase, 64, 1) for phase in PHASES), Cell("A", 256, 1)]
+TXN = [*(Cell(phase, 64, 1, txn=True) for phase in PHASES), Cell("A", 256, 1, txn=True)]
+AGAINST = [Cell("A", 64, 1), Cell("A", 64, 1, txn=True)]
 
 
 @dataclass(frozen=True)
@@ -111,9 +126,9 @@ Results = dict[Cell, dict[str, list[Result]]]
 def main() -> int:
     given = arguments()
     binary = os.environ.get("YCSBPY_GO_YCSB", "")
-    contestants = [*given.drivers.split(","), *([GO] if binary else [])]
-    grid = TXN if given.txn else QUICK if given.quick else GRID
-    cells = [cell for cell in grid if not given.only or cell.phase in given.only]
+    other_builds = [OTHER_BUILD + python for python in given.against]
+    contestants = [*given.drivers.split(","), *other_builds, *([GO] if binary else [])]
+    cells = [cell._replace(scale=given.scale) for cell in grid_of(given) if not given.only or cell.phase in given.only]
     cells = [cell for cell in cells if not given.clients or cell.clients in given.clients]
     results: Results = {cell: {} for cell in cells}
     traffic: dict[Cell, Traffic] = {}
@@ -123,25 +138,34 @@ def main() -> int:
         NullCluster(stores=SEVERAL) as several,
         nullcontext(0) if given.let_sleep else processors_awake() as awake,
     ):
-        echo = build_echo(Path(folder))
+        echo = None if any(cell.txn for cell in cells) else build_echo(Path(folder))
         for number in range(given.rounds):
             for cell in cells:
                 print(f"round {number + 1}: {cell.label}", file=sys.stderr)
                 cluster = single if cell.stores == 1 else several
                 for name in contestants:
-                    result, seen = measure(name, cell, cluster, binary, txn=given.txn)
+                    result, seen = measure(name, cell, cluster, binary)
                     results[cell].setdefault(name, []).append(result)
                     if name == NATIVE:
                         traffic[cell] = seen
-                if cell in traffic and not given.txn:
+                if cell in traffic and echo is not None:
                     results[cell].setdefault(FLOOR, []).append(floor(echo, cell, traffic[cell]))
+            contestants.reverse()  # so that no contestant always runs first
     wakeful = f"{awake} processors kept awake" if awake else "processors may sleep"
     print(*machine("tikv-client", "grpcio"), f"{given.rounds} rounds, {wakeful}", "", sep="\n")
     print(*table(results, traffic), "", *latencies(results), "", sep="\n")
-    missed = bars(judged_txn(results) if given.txn else judged(results))
+    missed = bars(judged_raw(results) + judged_txn(results))
     if given.json:
         given.json.write_text(json.dumps(document(results, traffic), indent=1) + "\n")
     return 1 if missed else 0
+
+
+def grid_of(given: argparse.Namespace) -> list[Cell]:
+    if given.txn:
+        return TXN
+    if given.quick:
+        return QUICK
+    return AGAINST if given.against else GRID
 
 
 def arguments() -> argparse.Namespace:
@@ -152,33 +176,38 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--only", type=lambda text: text.split(","), help="load, A or C, separated by commas")
     parser.add_argument("--clients", type=int, nargs="+", help="only the cells with these numbers of clients")
     parser.add_argument("--drivers", default=f"{NATIVE},tikv-client", help="which, separated by commas")
+    parser.add_argument("--against", nargs="+", default=[], metavar="PYTHON", help="Pythons with another ycsbpy")
+    parser.add_argument("--scale", type=float, default=1.0, help="multiplies the number of operations")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--json", type=Path, metavar="FILE", help="write all rounds there")
     return parser.parse_args()
 
 
-def measure(name: str, cell: Cell, cluster: NullCluster, binary: str, *, txn: bool) -> tuple[Result, Traffic]:
+def measure(name: str, cell: Cell, cluster: NullCluster, binary: str) -> tuple[Result, Traffic]:
     """Run one command on a cluster. Return its result and the traffic that the stores counted."""
-    count = min(cell.count(name), TXN_COUNT) if txn else cell.count(name)
+    count = cell.count(name)
     properties: dict[str, object] = {
         "tikv.pd": cluster.endpoint,
         "threadcount": cell.clients,
         "recordcount": count if cell.phase == "load" else RECORDS,
         "operationcount": count,
     }
-    if txn:
+    if cell.txn:
         properties["tikv.type"] = "txn"
-    if txn and name == "tikv-client":  # it can only commit in two phases
+    if cell.txn and name == "tikv-client":  # it can only commit in two phases
         properties |= {"tikv.one_pc": "false", "tikv.async_commit": "false"}
     before = cluster.counts()
     if name == GO:
         result = go_ycsb(binary, cell.phase, properties)
+    elif is_native(name):
+        properties |= {"tikv.conncount": cell.connections, "native.threads": 1}
+        python = sys.executable if name == NATIVE else name.removeprefix(OTHER_BUILD)
+        result = ycsbpy(NATIVE, cell.phase, properties, python=python)
     else:
         properties["tikv.conncount"] = cell.connections
-        own = {"native.threads": 1} if name == NATIVE else {}
         # The driver for tikv-client reads each commit again, and null stores keep nothing.
-        confirmed = not txn or name != "tikv-client"
-        result = ycsbpy(name, cell.phase, {**properties, **own}, confirmed=confirmed)
+        confirmed = not cell.txn or name != "tikv-client"
+        result = ycsbpy(name, cell.phase, properties, confirmed=confirmed)
     after = cluster.counts()
     seen = {key: after[key] - before[key] for key in after}
     commands = seen["commands"]
@@ -222,7 +251,7 @@ def table(results: Results, traffic: dict[Cell, Traffic]) -> list[str]:
         "case",
         *(f"ops/s {name}" for name in who),
         *(f"CPU us/op {name}" for name in who),
-        *(f"times less CPU than {name}" for name in others),
+        *(f"CPU of {name} ÷ native's" for name in others),
         "commands a message",
     ]
     lines = [f"| {' | '.join(head)} |", f"| --- |{' --: |' * (len(head) - 1)}"]
@@ -231,7 +260,7 @@ def table(results: Results, traffic: dict[Cell, Traffic]) -> list[str]:
             cell.label,
             *(f"{middle(runs[name], 'rate'):,.0f}" for name in who),
             *(with_range([run.cpu_us for run in runs[name]]) for name in who),
-            *(with_range(saving(runs, name), 1) if NATIVE in runs else "" for name in others),
+            *(with_range(saving(runs, name)) if NATIVE in runs else "" for name in others),
             f"{traffic[cell].batch:.1f}" if cell in traffic else "",
         ]
         lines.append(f"| {' | '.join(cells)} |")
@@ -268,7 +297,9 @@ def bars(checks: Judged) -> list[str]:
 def judged_cpu(cell: Cell, by: dict[str, list[Result]], of_go_ycsb: float) -> Judged:
     """The requirements for the CPU time of the native driver in one case of workload A."""
     checks: Judged = []
-    for other in by.keys() - {NATIVE, FLOOR}:
+    for other in by:
+        if is_native(other) or other == FLOOR:
+            continue
         ratio = statistics.median(saving(by, other))
         least = of_go_ycsb if other == GO and cell.clients >= 64 else 20.0
         checks.append((f"{other}'s CPU as a multiple of native's, {cell.label}", ratio, least, False))
@@ -276,11 +307,12 @@ def judged_cpu(cell: Cell, by: dict[str, list[Result]], of_go_ycsb: float) -> Ju
 
 
 def judged_txn(results: Results) -> Judged:
-    crowded = [(cell, by) for cell, by in results.items() if cell.phase == "A" and NATIVE in by]
+    crowded = [(cell, by) for cell, by in results.items() if cell.txn and cell.phase == "A" and NATIVE in by]
     return [check for cell, by in crowded for check in judged_cpu(cell, by, 20.0)]
 
 
-def judged(results: Results) -> Judged:
+def judged_raw(results: Results) -> Judged:
+    results = {cell: by for cell, by in results.items() if not cell.txn}
     checks: Judged = []
     rates = [middle(by[NATIVE], "rate") for cell, by in results.items() if NATIVE in by and cell.phase == "A"]
     if rates:

@@ -106,6 +106,7 @@ def start_databases(names: list[str], running: ExitStack) -> Databases:
     stores = running.enter_context(NullCluster(stores=1))
     properties = {"tikv.pd": stores.endpoint, "tikv.conncount": 1, "threadcount": 64}
     databases: Databases = {"null stores": {"database": "tikv", "properties": properties}}
+    databases["null stores, transactions"] = {"database": "tikv", "properties": properties | {"tikv.type": "txn"}}
     for kind in (Redis, PostgreSQL, MariaDB, Etcd, MongoDB):
         if kind.name in names:
             server = running.enter_context(kind())

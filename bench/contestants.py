@@ -146,15 +146,17 @@ def ycsbpy(
     database: str = "tikv",
     server: ServerMeter | None = None,
     subtract_start: bool = True,
+    python: str = sys.executable,
 ) -> Result:
     """Measure a command of ycsbpy. All its operations must succeed. Without ``confirmed``, the outcome of writes may be
-    unknown. ``file`` replaces the workload of the phase."""
+    unknown. ``file`` replaces the workload of the phase. The ycsbpy that is installed for ``python`` runs, whatever
+    the current directory contains."""
     verb, workload = PHASES[phase]
     if database == "tikv":
         properties = {"tikv.driver": driver, "tikv.conncount": 1, **properties}
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder) / "report.json"
-        command = [sys.executable, "-m", "ycsbpy", verb, database, "-P", file or workload, "--json", report]
+        command = [python, "-P", "-m", "ycsbpy", verb, database, "-P", file or workload, "--json", report]
         command += [] if confirmed else ["--allow-errors", "100%"]
         result, _ = _of_workload(command, phase, properties, server, twice=subtract_start)
         document: dict[str, Any] = json.loads(report.read_text())
