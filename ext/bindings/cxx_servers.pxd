@@ -1,6 +1,6 @@
 # Cython declarations of the C++ code in ext/servers/worker. They generate no code.
 
-from libc.stdint cimport uint8_t, uint32_t, uint64_t
+from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
 from libcpp.memory cimport shared_ptr
 from libcpp.string cimport string
@@ -44,6 +44,12 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         bool has_unsent()
         string peer_certificate() except +
 
+    cdef struct StatementCounts:
+        string text
+        uint64_t calls, sent, succeeded
+        int64_t sum_ns, max_ns
+        uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions
+
     cdef cppclass CxxServerEngine "ycsbpy::servers::ServerEngine"(CxxPhaseEngine):
         CxxServerEngine(const ServerPlan&, const CxxOperationSource&, Ask) except +
         void add(uint32_t, uint32_t, uint64_t, CxxWire&, const vector[string]&) except +
@@ -52,4 +58,11 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         vector[pair[uint64_t, int]] take_unanswered() except +
         void set_problem(uint32_t, const string&) except +
         void tell(const vector[string]&) except +
+        vector[StatementCounts] statement_counts() except +
         void disconnect() except +
+
+
+cdef extern from "servers/sql/own_statements.hpp" nogil:
+    cdef enum class ParameterType "ycsbpy::sql::Type"(uint8_t):
+        integer
+        text

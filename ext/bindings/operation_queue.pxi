@@ -2,6 +2,10 @@
 #
 # An operation that a driver would refuse, or send in a special way, is an *obstacle*: it is left to that driver.
 
+from cpython.unicode cimport PyUnicode_AsUTF8AndSize
+
+from cxx_servers cimport ParameterType
+
 from collections.abc import Mapping as _Mapping
 
 from ycsbpy._native.workload import Operation as _Operation
@@ -14,6 +18,12 @@ cdef int64_t NO_FIELD = -1
 
 cdef inline string_view view_of(bytes data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
+
+
+cdef string_view utf8_of(text) except *:
+    cdef Py_ssize_t size = 0
+    cdef const char* data = PyUnicode_AsUTF8AndSize(text, &size)
+    return string_view(data, size)
 
 
 cdef bint is_text(bytes data) except -1:
@@ -37,7 +47,7 @@ cdef class OperationQueue:
     cdef object _due_ns
     cdef int64_t _last_due_ns
     cdef size_t _record_bytes
-    cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls
+    cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
     cdef readonly uint64_t count
     cdef readonly str obstacle
     cdef readonly object refused
@@ -57,6 +67,7 @@ cdef class OperationQueue:
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
+        self._are_statements = form.are_statements
         self.obstacle = ""
 
     def _capsule(self):
@@ -68,8 +79,9 @@ cdef class OperationQueue:
         cdef int64_t until_ns = now_ns() + BLOCK_NS
         for number in numbers:
             drawn = draw(phase, number)
-            obstacle = self.add_batch(drawn) if are_batches else self.add_row(drawn, None)
-            if obstacle is not None:
+            if self._are_statements:
+                self.add_statement(drawn)
+            elif (obstacle := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None:
                 self.obstacle, self.refused = obstacle, drawn
                 return
             head.number = number
@@ -81,6 +93,18 @@ cdef class OperationQueue:
             self.count += 1
             if self._block.size() >= BLOCK_BYTES or now_ns() >= until_ns:
                 return
+
+    cdef add_statement(self, tuple call):
+        """Add the arguments of `db.sql`, in the form that `ext/servers/sql/single_statements.hpp` reads."""
+        cdef int64_t integer
+        cdef Py_ssize_t place
+        self._block.add_row(OpKind.update, utf8_of(call[0]), 0, 0)
+        for place in range(1, len(call)):
+            if type(call[place]) is int:
+                integer = call[place]
+                self._block.add_value(<uint32_t> ParameterType.integer, string_view(<char*> &integer, sizeof(integer)))
+            else:
+                self._block.add_value(<uint32_t> ParameterType.text, utf8_of(call[place]))
 
     cdef str add_batch(self, list rows):
         kind = rows[0].kind

@@ -1,5 +1,8 @@
 # The engine for database servers (`ext/servers/worker`). `engine.pyx` includes this.
 
+from cxx_servers cimport StatementCounts
+
+
 cdef extern from *:
     """
     #include <stdexcept>
@@ -129,6 +132,13 @@ cdef class ServerEngine(PhaseEngine):
 
     def tell(self, news):
         self.checked().tell(encoded(news))
+
+    def statement_counts(self):
+        cdef CxxServerEngine* engine = self.checked()
+        cdef vector[StatementCounts] counts
+        with nogil:
+            counts = engine.statement_counts()
+        return counts
 
     def disconnect(self):
         cdef CxxServerEngine* engine = self.checked()

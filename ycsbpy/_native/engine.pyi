@@ -303,5 +303,8 @@ class ServerEngine(PhaseEngine):
     def tell(self, news: Sequence[bytes | str | int]) -> None:
         """Pass news to the codec of each thread."""
 
+    def statement_counts(self) -> list[dict[str, Any]]:
+        """The fields of ``ext/servers/worker/statement_counts.hpp``, for each thread and statement of a scenario."""
+
     def disconnect(self) -> None:
         """Close all connections. No thread may be running."""

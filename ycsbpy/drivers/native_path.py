@@ -9,13 +9,17 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy._native.engine import OperationQueue, PhaseEngine
     from ycsbpy._native.workload import OperationSource
-    from ycsbpy.ops import Operation
+    from ycsbpy.measure.call_counts import CallCounts
+    from ycsbpy.ops import Operation, Phase, Result
 
-__all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError", "RecordForm"]
+    SqlCall = tuple[str | int, ...]
+    """The arguments of ``db.sql``: a statement, and then its parameters in the order of their placeholders."""
+
+__all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError", "RecordForm", "SingleStatements"]
 
 
 class NeedsPythonError(NotSupportedError):
@@ -50,6 +54,22 @@ class RecordForm:
     """Whether values must be UTF-8 without NUL."""
     batch_obstacle: Callable[[Sequence[Operation]], str] = lambda _: ""
     """Why the engine cannot send a batch, as words that follow "operation 7"; an empty string if it can."""
+    are_statements: bool = False
+    """Whether Python draws an ``SqlCall`` instead of each ``Operation``."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SingleStatements:
+    """The only operation of a scenario's run, if it is one SQL statement that the engine can send."""
+
+    name: str
+    kind: int
+    draw: Callable[[Phase, int], SqlCall]
+    place: str
+    """The line that sends the statement, such as ``oltp.py:12``."""
+    events_without_rows: Mapping[str, int]
+    """What the operation counts with ``db.count`` if the statement finds no row."""
+    failure_without_rows: Result | None
 
 
 class NativeEngine(ABC):
@@ -93,6 +113,18 @@ class NativePath(ABC):
     ) -> NativeEngine:
         """Create an engine that runs one phase. With no ``threads``, the path chooses their number. ``plan`` has the
         arguments of ``PhaseEngine``, and ``strict`` and ``repeats_writes`` of ``Engine``. The driver is open."""
+
+    def for_statements(self, work: SingleStatements) -> NativePath:
+        """The path that sends a scenario's statements instead of records. Only SQL servers have one."""
+        raise NotImplementedError
+
+    def call_counts(self) -> Mapping[str, CallCounts]:
+        """What the engine has counted of such statements so far, by the name of their operation."""
+        return {}
+
+    def is_mistake(self, error: str) -> bool:
+        """Whether an error that the engine has counted is a programming error of the scenario."""
+        return False
 
     def call_engine(self, table: str, clients: int) -> NativeEngine | None:
         """Create an engine for clients that run in Python, if the driver sends their calls through one."""

@@ -55,9 +55,9 @@ class ErrorLog:
         if key not in self._examples:
             self._examples[key] = detail
 
-    def put(self, kind: int, outcome: int, error: str, count: int, example: str) -> None:
+    def put(self, kind: int, outcome: int, error: str, count: int, example: str, *, is_mistake: bool = False) -> None:
         """Set the count of an error that the native engine counts."""
-        key = (kind, outcome, error, False)
+        key = (kind, outcome, error, is_mistake)
         self._counts[key] = count
         self._examples.setdefault(key, example)
 

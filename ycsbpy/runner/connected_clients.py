@@ -92,16 +92,21 @@ async def _connect_engine(
     from ycsbpy.runner.engine import ready_engine
 
     plan, workload, ahead = clients.plan, clients.workload, None
+    if statements := workload._ycsbpy_single_statements(clients.driver, plan.phase):  # noqa: SLF001  ours
+        await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
+        path = clients.path = path.for_statements(statements)
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import LookAhead
 
-        ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, path)
+        ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, path, statements)
         if draws and (obstacle := ahead.draw_trial()):
             return obstacle
     queue = None if ahead is None else ahead.queue
     try:
         clients.engine = await stack.enter_async_context(ready_engine(plan, workload, path, clients.stop, sinks, queue))
     except NeedsPythonError as error:
+        if statements:  # a scenario's coroutines would log in in the same way
+            raise
         return str(error)
     if draws and ahead is not None:
         ahead.draw_head_start()

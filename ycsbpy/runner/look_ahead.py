@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.drivers.native_path import NativePath, SingleStatements
     from ycsbpy.ops import Phase, Result
     from ycsbpy.runner.engine import EngineResult
     from ycsbpy.runner.phase_state import PhaseState
@@ -57,7 +57,15 @@ class _NumberedInsertsError(Exception):
 class LookAhead:
     """Draws the operations of one phase into the ``queue``, from which the engine takes them."""
 
-    def __init__(self, plan: PhasePlan, workload: Workload, driver: DriverBase, path: NativePath) -> None:
+    def __init__(
+        self,
+        plan: PhasePlan,
+        workload: Workload,
+        driver: DriverBase,
+        path: NativePath,
+        statements: SingleStatements | None = None,
+    ) -> None:
+        """A scenario's ``statements`` replace the operations of the workload."""
         self._plan, self._workload = plan, workload
         self._times = plan.recorded or due_times(plan)
         self.queue = OperationQueue(
@@ -66,14 +74,16 @@ class LookAhead:
             most_bytes=AHEAD_BYTES,
             blind_updates=bool(workload.blind_updates),
             keeps_key_order=workload.key_order is not None and plan.batch == 1,
-            has_ttls=bool(workload.own_calls(driver, plan.phase)),  # only a replay's own calls come here
+            has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # those of a replay
             due_ns=None if plan.recorded is None else plan.recorded.due_ns,
         )
         self._count = self._needed_count()
         self._draw_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
         self._draw: Callable[[Phase, int], Any] = self._draw_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
-        if plan.seconds is not None and plan.engine != "native" and not is_trace:
+        if statements is not None:
+            self._draw = statements.draw
+        elif plan.seconds is not None and plan.engine != "native" and not is_trace:
             self._draw = self._draw_until_first_insert
         self._numbered_inserts: list[Any] = []
         """Both draws of the first insert, if they differ."""

@@ -21,7 +21,8 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     """Why the engine cannot run the clients of a phase; an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
-    is_drawn_in_python = workload.native_source is None
+    statements = workload._ycsbpy_single_statements(driver, plan.phase)  # noqa: SLF001  ours
+    is_drawn_in_python = workload.native_source is None and statements is None
     if is_drawn_in_python and (reason := _why_results_are_needed(workload) or _why_not_drawn_ahead(workload, plan)):
         return reason
     if plan.insert_retries.limit:

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.clock import Clock
+    from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import Interval, LostStore, Summary
     from ycsbpy.measure.windows import StoreWindow
@@ -152,6 +153,7 @@ class _PhaseRun:
         self._window_records, self._interval_records = RecentRecords(), RecentRecords()
         self._keys: Sequence[tuple[bytes, int, int]] = ()
         self._times: dict[str, dict[str, int]] = {}
+        self._calls_in_engine: Mapping[str, CallCounts] = {}
         self._cpu_at_start_ns = time.process_time_ns()
         self._collector = Collector(
             [state.recorder],
@@ -216,8 +218,11 @@ class _PhaseRun:
         if self._engine is not None:
             self._dispenser.begun, checks = counts.begun, self._state.checks
             checks.violations, checks.violation_example = counts.violations, counts.violation_example
+        path = self._connected.path
+        assert path is not None
         for kind, outcome, name, count, example in counts.errors:
-            self._state.errors.put(kind, outcome, name, count, example)
+            self._state.errors.put(kind, outcome, name, count, example, is_mistake=path.is_mistake(name))
+        self._calls_in_engine = path.call_counts()
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
         self._keys = counts.keys
         for kind, name, more in counts.times:
@@ -335,7 +340,7 @@ class _PhaseRun:
             integrity_example=state.checks.violation_example,
             attempts=attempts if state.retries is None else state.retries.attempts(ended.done),
             times={kind: dict(sums) for kind, sums in self._times.items()},
-            calls=state.call_counts(),
+            calls={**state.call_counts(), **self._calls_in_engine},
             records_by_kind=self._records_by_kind(),
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             engine=self._where,

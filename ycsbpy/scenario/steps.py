@@ -38,6 +38,7 @@ __all__ = [
     "Performer",
     "call_plain",
     "exception_text",
+    "result_of_exception",
     "table_names",
     "table_of",
     "with_parameters",
@@ -144,14 +145,18 @@ class Performer(StepCall):
         of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = database_failure(db, of_transaction)
         if failure is None:
-            name = f"raised_{type(error).__name__}"
-            return MistakeResult(Outcome.FAILED, error=name, detail=exception_text(self._step, error))
+            return result_of_exception(self._step, error)
         if is_mistake(db, of_transaction):
             detail = exception_text(self._step, of_transaction or db._failure or error)  # noqa: SLF001
             if self._is_load and _DUPLICATE_NUMBER.search(detail):
                 detail += _ADVICE_ON_ZERO
             return MistakeResult(failure.outcome, error=failure.error, detail=detail)
         return failure
+
+
+def result_of_exception(step: Step, error: BaseException) -> Result:
+    """The result of an operation whose own code has raised an exception."""
+    return MistakeResult(Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(step, error))
 
 
 def exception_text(step: Step, error: BaseException) -> str:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import StepSource
+from ycsbpy._native.workload import DrawSource, StepSource
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -20,6 +20,7 @@ from ycsbpy.scenario.known_statements import ONLY_COUNTING_ROWS, WITH_KNOWN_STAT
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.single_statements import single_statements
 from ycsbpy.scenario.steps import Performer, table_names, table_of, with_parameters
 from ycsbpy.scenario.unmeasured import call_once, connect_clients
 from ycsbpy.workload.base import Workload
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.native_path import SingleStatements
     from ycsbpy.drivers.sessions import Sessions
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
@@ -79,8 +81,6 @@ class ScenarioWorkload(StepSource, Workload):
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
-        if "sql" in capabilities_of(driver).scenario_calls:
-            self._ycsbpy_sql_scenario = self.scenario.name
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_KIND):
             counted = replace(table, access=table.access.counted_as(kind))
@@ -97,13 +97,24 @@ class ScenarioWorkload(StepSource, Workload):
             say(f"creating the schema: {name} …")
             await call_once(step, self.scenario, self.config, driver, only_reads=False)
 
+    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatements | None:
+        names = self.operation_names(phase)
+        if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_calls:
+            return None
+        step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_KIND)
+        return single_statements(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
+
+    async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
+        if phase == Phase.LOAD:
+            return
+        if "sql" in capabilities_of(driver).scenario_calls:
+            self._ycsbpy_sql_scenario = self.scenario.name
+        for name, step in self.scenario.lookups.items():
+            if name not in self._lookup_results:
+                self._lookup_results[name] = await call_once(step, self.scenario, self.config, driver, only_reads=True)
+
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        if phase != Phase.LOAD:
-            for name, step in self.scenario.lookups.items():
-                if name not in self._lookup_results:
-                    self._lookup_results[name] = await call_once(
-                        step, self.scenario, self.config, driver, only_reads=True
-                    )
+        await self._ycsbpy_before_phase(driver, phase)
         table = table_of(self.scenario, self.config, driver)
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource, StrictData
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.native_path import SingleStatements
     from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import Explanation
@@ -170,6 +171,13 @@ class Workload(ABC):
 
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
         """Give the values other bytes from now on, and change nothing else. At first, this seed is 0."""
+
+    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatements | None:
+        """The statements that the native engine can send instead of ``own_calls``. The driver need not be open."""
+        return None
+
+    async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
+        """What ``_ycsbpy_connect`` does first. The native engine needs only this part."""
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Get ready for a phase, before its clock starts. Return whether this has connected the clients."""

@@ -24,6 +24,15 @@ using servers::Row;
 /// A value of a row, or NULL.
 using Column = std::optional<std::string_view>;
 
+/// A reply has ended inside a transaction. Nobody would commit a write there, and a read may see old data.
+[[noreturn]] inline void fail_uncommitted(Call* call) {
+    static constexpr char kReason[] = "the server answered inside an open transaction, so nothing is committed";
+    if (call != nullptr) {
+        call->give_up("not_committed", kReason);
+    }
+    throw servers::Lost(kReason);
+}
+
 class SqlSession : public servers::Session {
   public:
     [[nodiscard]] bool takes_call() const noexcept final { return _statement == nullptr; }
@@ -173,14 +182,7 @@ class SqlSession : public servers::Session {
         next_part();
     }
 
-    /// The reply has ended inside a transaction. Nobody would commit a write there, and a read may see old data.
-    [[noreturn]] void not_committed() {
-        static constexpr char kReason[] = "the server answered inside an open transaction, so nothing is committed";
-        if (_call != nullptr) {
-            _call->give_up("not_committed", kReason);
-        }
-        throw servers::Lost(kReason);
-    }
+    [[noreturn]] void not_committed() { fail_uncommitted(_call); }
 
     /// `code` is the error's number, a slash, and its SQLSTATE; or `fewer_rows` for an insert that has not stored all.
     void refused(std::string_view code, std::string_view message) {

@@ -15,6 +15,7 @@
 #include "servers/worker/call.hpp"
 #include "servers/worker/context.hpp"
 #include "servers/worker/lost.hpp"
+#include "servers/worker/statement_counts.hpp"
 
 namespace ycsbpy::servers {
 
@@ -39,6 +40,9 @@ class Session {
     /// Use the whole messages at the front of `bytes`, and return their size. The rest is offered again with what
     /// follows it. The worker closes the connection if that rest grows beyond a limit.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes, std::int64_t now_ns) = 0;
+
+    /// How many requests the session has sent to get ready for calls. Each of them may take as long as a call.
+    [[nodiscard]] virtual std::int64_t opening_requests() const noexcept { return 1; }
 
     /// Called four times a second.
     virtual void tick(std::int64_t /*now_ns*/) {}
@@ -73,6 +77,12 @@ class Codec {
 
     /// Python has news, such as a map of slots. Afterwards, `pool_of` is asked again for the calls that wait.
     virtual void told(const Words&) {}
+
+    // ---- for a codec that counts a scenario's statements
+
+    /// A call has its outcome, with or without a reply. The time is that since its operation began.
+    virtual void call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
+    virtual void add_statement_counts(std::vector<StatementCounts>&) const {}
 };
 
 /// Throws std::invalid_argument for an unknown name. `codecs.cpp` lists the names.

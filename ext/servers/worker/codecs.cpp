@@ -5,9 +5,12 @@
 
 #include "servers/etcd/codec.hpp"
 #include "servers/mongodb/codec.hpp"
+#include "servers/mysql/own_statements.hpp"
 #include "servers/mysql/session.hpp"
+#include "servers/postgres/own_statements.hpp"
 #include "servers/postgres/session.hpp"
 #include "servers/redis/codec.hpp"
+#include "servers/sql/single_statements.hpp"
 #include "servers/worker/codec.hpp"
 
 namespace ycsbpy::servers {
@@ -18,6 +21,16 @@ std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
     }
     if (name == "postgres") {
         return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
+    }
+    if (name == "mysql statements") {
+        return std::make_unique<sql::SingleStatements>(context, [](const Words&, std::size_t most_prepared) {
+            return std::make_unique<mysql::OwnStatements>(most_prepared);
+        });
+    }
+    if (name == "postgres statements") {
+        return std::make_unique<sql::SingleStatements>(context, [](const Words& login, std::size_t most_prepared) {
+            return std::make_unique<postgres::OwnStatements>(login.at(0), most_prepared);
+        });
     }
     if (name == "redis") {
         return std::make_unique<redis::Codec>(context);

@@ -125,6 +125,14 @@ void ServerEngine::tell(const Words& news) {
     }
 }
 
+std::vector<StatementCounts> ServerEngine::statement_counts() {
+    std::vector<StatementCounts> all;
+    for (const auto& worker : _parts->workers) {
+        worker->between_passes([&] { worker->codec().add_statement_counts(all); });
+    }
+    return all;
+}
+
 void ServerEngine::disconnect() {
     for (const auto& worker : _parts->workers) {
         worker->wind_up();

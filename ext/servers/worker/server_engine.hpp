@@ -15,6 +15,7 @@
 #include "common/phase/phase_engine.hpp"
 #include "network/loop/tls_files.hpp"
 #include "servers/worker/byte_stream.hpp"
+#include "servers/worker/statement_counts.hpp"
 #include "servers/worker/words.hpp"
 
 namespace ycsbpy::loop {
@@ -84,6 +85,9 @@ class ServerEngine final : public engine::PhaseEngine {
 
     /// Pass news to the codec of each thread.
     void tell(const Words& news);
+
+    /// What each thread has counted for each statement of a scenario, since the phase began.
+    [[nodiscard]] std::vector<StatementCounts> statement_counts();
 
     /// Close all connections. No thread may be running.
     void disconnect();

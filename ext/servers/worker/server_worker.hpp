@@ -53,6 +53,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
+    [[nodiscard]] const Codec& codec() const noexcept { return *_codec; }
+
     void wind_up() {
         take_mail();
         for (const auto& connection : std::exchange(_connections, {})) {
@@ -124,7 +126,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 use(*connection, [&] {
                     connection->session().tick(now);
                     const bool is_useless = connection->calls == 0 && !connection->session().takes_call();
-                    if (is_useless && now - connection->added_ns > _plan.timeout_ns) {
+                    if (is_useless &&
+                        (now - connection->added_ns) / connection->session().opening_requests() > _plan.timeout_ns) {
                         throw Lost("it does not get ready");
                     }
                 });
@@ -380,6 +383,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     void call_ended(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         client.call.fail_unsettled("bad_reply", "the reply says nothing about a record");
+        _codec->call_ended(client.call, now - client.start_ns);
         if (!client.begin_second_call(_context, now)) {
             end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
         } else if (_told_forced) {

@@ -35,6 +35,7 @@ class _Server(Protocol):
     """The part of ``ServerPath`` that is needed here."""
 
     renewals: Renewals
+    ready_seconds: float
 
     @property
     def needs_all(self) -> bool: ...
@@ -92,7 +93,7 @@ class EngineConnections(NativeEngine):
         except BaseException:
             self.close()
             raise
-        self.engine.connect(time.monotonic_ns() + round(seconds * NS_PER_SECOND))
+        self.engine.connect(time.monotonic_ns() + round(max(seconds, self._server.ready_seconds) * NS_PER_SECOND))
 
     def start(self) -> None:
         pass

@@ -38,7 +38,7 @@ class ServerPath(NativePath):
     """Prepares the native engine for one server: it logs in, and answers the codec's questions. One phase has one
     object. The engine calls ``meaning`` and ``answer`` on its own threads, and waits for them."""
 
-    codec: ClassVar[str]
+    codec: str
     longest_message = 1 << 30
     """A connection is closed if one message of a reply has more bytes."""
     needs_all: ClassVar[bool] = True
@@ -51,6 +51,8 @@ class ServerPath(NativePath):
     seconds: float
     """The time limit of a call."""
     connect_seconds = 10.0
+    ready_seconds = 0.0
+    """How long the phase waits at least for connections that are still preparing statements."""
     renewals = Renewals()
     """The object of the driver's connections."""
 

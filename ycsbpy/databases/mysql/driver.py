@@ -444,7 +444,7 @@ def server_name(version: str) -> str:
 
 
 class MysqlPath(SqlPath):
-    codec: ClassVar[str] = "mysql"
+    codec = "mysql"
     _dialect: _Mysql
 
     def __init__(self, driver: SqlDriver) -> None:

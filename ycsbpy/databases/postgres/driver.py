@@ -338,7 +338,7 @@ def server_name(version: str) -> str:
 
 
 class PostgresPath(SqlPath):
-    codec: ClassVar[str] = "postgres"
+    codec = "postgres"
     _dialect: Postgres
 
     def __init__(self, driver: SqlDriver) -> None:

@@ -70,7 +70,7 @@ class Channels(Connector[SqlChannel]):
                 self._path.server_of(wire),
                 codec=self._path.codec,
                 login=login,
-                most_prepared=self._most_prepared() if self._dialect.names_statements else 0,
+                most_prepared=self.most_prepared(),
                 most_bytes=MOST_RESULT_BYTES,
                 errors=self,
             )
@@ -86,7 +86,10 @@ class Channels(Connector[SqlChannel]):
             raise
         return channel
 
-    def _most_prepared(self) -> int:
+    def most_prepared(self) -> int:
+        """The size of each connection's prepared statement cache."""
+        if not self._dialect.names_statements:
+            return 0
         limit = self._dialect.prepared_limit
         return _MOST_PREPARED if limit is None else min(_MOST_PREPARED, int(_OUR_SHARE * limit) // self._clients)
 
@@ -102,13 +105,18 @@ class Channels(Connector[SqlChannel]):
     # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything.
 
     def refused(self, server: str, code: str, text: str, is_reversible: bool, /) -> StatementError | None:
+        """Like ``error_of``. If the error shows a failover, the connections to this server are renewed."""
+        error = self.error_of(code, text, is_reversible=is_reversible)
+        if error is not None and self.renewals.is_sign(error.result):
+            self.renewals.note_sign(server, error.result.detail)
+        return error
+
+    def error_of(self, code: str, text: str, *, is_reversible: bool) -> StatementError | None:
         """The exception for an error of the server; ``None`` if the server ends the connection after it."""
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, text)
         if result is None:
             return None
-        if self.renewals.is_sign(result):
-            self.renewals.note_sign(server, result.detail)
         if conflict := _CONFLICTS.get(code) or _CONFLICTS.get(number):
             return StatementError(Outcome.FAILED, conflict, result.detail)
         is_mistake = sqlstate.startswith(_MISTAKES) or code.startswith(_WRONG_ARGUMENTS)

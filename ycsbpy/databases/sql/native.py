@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.native_path import Words
     from ycsbpy.databases.sql.driver import SqlDriver
+    from ycsbpy.drivers.native_path import SingleStatements
     from ycsbpy.ops import Result
 
 __all__ = ["SqlPath"]
@@ -39,6 +40,13 @@ class SqlPath(ServerPath):
 
     async def prepare(self) -> None:
         await self._driver.release_connections()
+
+    def for_statements(self, work: SingleStatements) -> ServerPath:
+        from ycsbpy.databases.sql.native_statements import StatementPath
+
+        pool = self._driver.access("").pool
+        pool.close()  # the engine makes its own connections
+        return StatementPath(work, self, pool.connector, self._dialect.syntax)
 
     def meaning(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``

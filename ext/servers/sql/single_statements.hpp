@@ -1,0 +1,231 @@
+// Runs the operations of a scenario that are one SQL statement each (`ycsbpy/scenario/single_statements.py`).
+//
+// Python draws them ahead. In the queue, an operation's key is the statement, and its values are the parameters. They
+// are sent by the same `StatementCodec` as those of a coroutine, so the server gets the same bytes on both paths.
+// `ycsbpy/databases/sql/native_statements.py` answers the questions, and reads the counts.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "servers/sql/own_statements.hpp"
+#include "servers/sql/sql_session.hpp"
+#include "servers/worker/codec.hpp"
+
+namespace ycsbpy::sql {
+
+class SingleStatements final : public servers::Codec {
+  public:
+    using MakeProtocol =
+        std::function<std::unique_ptr<StatementCodec>(const servers::Words& login, std::size_t most_prepared)>;
+
+    SingleStatements(servers::Context& context, MakeProtocol make_protocol)
+        : _context(context), _make_protocol(std::move(make_protocol)), _settings(context.ask({"settings"})) {
+        for (const std::string& text : context.ask({"to_prepare"})) {
+            _to_prepare.push_back(&find(text));
+        }
+    }
+
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+        return std::make_unique<Session>(*this, _make_protocol(login, _settings.most_prepared));
+    }
+
+    void call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
+        servers::StatementCounts& counts = find(call.rows.front().key).counts;
+        ++counts.calls;
+        if (call.step == kSent) {
+            ++counts.sent;
+            counts.sum_ns += elapsed_ns;
+            counts.max_ns = std::max(counts.max_ns, elapsed_ns);
+        }
+    }
+
+    void add_statement_counts(std::vector<servers::StatementCounts>& all) const override {
+        for (const Known& statement : _statements) {
+            all.push_back(statement.counts);
+        }
+    }
+
+  private:
+    static constexpr std::uint32_t kSent = 1;  ///< the step of a call that has got a connection
+
+    struct Settings {
+        explicit Settings(const servers::Words& words)
+            : most_prepared(servers::number(words.at(0))),
+              most_result_bytes(servers::number(words.at(1))),
+              error_without_rows(words.at(2)),
+              detail_without_rows(words.at(3)) {}
+
+        std::size_t most_prepared;
+        std::size_t most_result_bytes;
+        std::string error_without_rows;  ///< empty if an operation may find no row
+        std::string detail_without_rows;
+    };
+
+    struct Known {
+        std::uint64_t id;
+        std::string for_server;  ///< with the server's own placeholders
+        servers::StatementCounts counts;
+    };
+
+    class Session final : public servers::Session {
+      public:
+        Session(SingleStatements& codec, std::unique_ptr<StatementCodec> protocol)
+            : _codec(codec), _protocol(std::move(protocol)) {
+            _protocol->reply.most_bytes = codec._settings.most_result_bytes;
+            prepare_next();
+        }
+
+        [[nodiscard]] bool takes_call() const noexcept override { return _statement == nullptr; }
+
+        [[nodiscard]] std::int64_t opening_requests() const noexcept override {
+            return std::max<std::int64_t>(1, static_cast<std::int64_t>(_prepared));
+        }
+
+        /// Even a query counts as a write, as on the other path: without a response, its outcome is unknown.
+        void begin(servers::Call& call) override {
+            _call = &call;
+            _statement = &_codec.find(call.rows.front().key);
+            call.step = kSent;
+            servers::Call::writing(call.rows);
+            set_parameters(*call.rows.front().op);
+            send();
+        }
+
+        [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
+            try {
+                const std::size_t used = _protocol->receive(bytes);
+                use_complete_reply();
+                return used;
+            } catch (const TooLarge& error) {
+                throw servers::Lost(error.what());
+            }
+        }
+
+        void before_sending() override {
+            if (servers::Output& requests = _protocol->out; !requests.empty()) {
+                std::memcpy(out.room(requests.size()), requests.data(), requests.size());
+                requests.drop_front(requests.size());
+            }
+        }
+
+        void leave() override { _protocol->leave(); }
+
+      private:
+        /// All statements of a phase have parameters of the same types, which PostgreSQL needs to prepare them.
+        void prepare_next() {
+            const std::vector<Operation>& examples = _codec._context.source().outline()->examples;
+            if (_prepared == _codec._to_prepare.size() || examples.empty()) {
+                return;
+            }
+            _protocol->parameters.clear();
+            for (const ValuePlan& value : examples.front().values) {
+                _protocol->parameters.emplace_back().type = static_cast<Type>(value.field);
+            }
+            _statement = _codec._to_prepare[_prepared++];
+            send();
+        }
+
+        void send() {
+            _protocol->only_prepares = _call == nullptr;
+            _protocol->send(_statement->id, _statement->for_server);
+            use_complete_reply();  // the protocol may have rejected the statement, or have no room to prepare it
+        }
+
+        void set_parameters(const Operation& op) {
+            _protocol->parameters.clear();
+            for (const ValuePlan& value : op.values) {
+                Parameter& parameter = _protocol->parameters.emplace_back();
+                parameter.type = static_cast<Type>(value.field);
+                if (parameter.type == Type::integer) {
+                    std::memcpy(&parameter.integer, op.given.data() + value.state, sizeof parameter.integer);
+                } else {
+                    parameter.data = {op.given.data() + value.state, value.length};
+                }
+            }
+        }
+
+        void use_complete_reply() {
+            const Reply& reply = _protocol->reply;
+            if (_statement == nullptr || !reply.is_complete) {
+                return;
+            }
+            Known& statement = *std::exchange(_statement, nullptr);
+            statement.counts.evictions += std::exchange(_protocol->displaced, 0);
+            if (_call == nullptr) {
+                return prepare_next();  // if this statement was rejected, its first call gets the error
+            }
+            if (reply.error_code.empty()) {
+                count_success(statement, reply);
+                settle(reply);
+            } else {
+                _call->refused(_call->rows, reply.error_code, reply.error_text);
+            }
+            end(*std::exchange(_call, nullptr));
+        }
+
+        void count_success(Known& statement, const Reply& reply) const {
+            servers::StatementCounts& counts = statement.counts;
+            ++counts.succeeded;
+            counts.rows += reply.rows;
+            counts.bytes_read += reply.value_bytes();
+            if (reply.changed != 0) {
+                counts.bytes_written += statement.for_server.size();
+                for (const Parameter& parameter : _protocol->parameters) {
+                    counts.bytes_written += parameter.data.size();
+                }
+            } else if (reply.rows == 0) {
+                ++(reply.columns != 0 ? counts.empty_queries : counts.empty_writes);
+            }
+        }
+
+        void settle(const Reply& reply) {
+            const Settings& settings = _codec._settings;
+            servers::Row& row = _call->rows.front();
+            if (reply.is_in_transaction) [[unlikely]] {
+                fail_uncommitted(_call);
+            }
+            if (reply.rows == 0 && reply.changed == 0 && !settings.error_without_rows.empty()) {
+                _call->fail(row, servers::Outcome::failed, settings.error_without_rows, settings.detail_without_rows);
+            } else {
+                _call->done(row);
+            }
+        }
+
+        SingleStatements& _codec;
+        std::unique_ptr<StatementCodec> _protocol;
+        Known* _statement = nullptr;     ///< whose reply is awaited
+        servers::Call* _call = nullptr;  ///< null while a statement is only prepared
+        std::size_t _prepared = 0;
+    };
+
+    [[nodiscard]] Known& find(std::string_view text) {
+        if (const auto known = _by_text.find(text); known != _by_text.end()) [[likely]] {
+            return *known->second;
+        }
+        const std::string name(text);
+        _statements.push_back({_statements.size() + 1, _context.ask({"for_server", name}).at(0), {.text = name}});
+        Known& added = _statements.back();
+        _by_text[added.counts.text] = &added;
+        return added;
+    }
+
+    servers::Context& _context;
+    MakeProtocol _make_protocol;
+    Settings _settings;
+    std::deque<Known> _statements;  ///< one for each table; they never move
+    std::unordered_map<std::string_view, Known*> _by_text;
+    std::vector<Known*> _to_prepare;
+};
+
+}  // namespace ycsbpy::sql

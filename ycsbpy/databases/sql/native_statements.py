@@ -1,0 +1,116 @@
+"""The way of a scenario's single statements into the native engine (``ext/servers/sql/single_statements.hpp``).
+
+Errors and counts mean the same as for a scenario's coroutines, so a result does not depend on the path.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.sql.statements.parsing import parse
+from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.sessions import MOST_RESULT_BYTES
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.statement_words import name_of
+from ycsbpy.measure.windows import added
+from ycsbpy.ops import Outcome, Phase, Result
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy._native.engine import OperationQueue
+    from ycsbpy._native.workload import OperationSource
+    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.sql.channels import Channels
+    from ycsbpy.databases.sql.statements.parsing import Syntax
+    from ycsbpy.drivers.native_path import NativeEngine, SingleStatements
+
+__all__ = ["StatementPath"]
+
+_SAMPLED_OPERATIONS = 4000
+"""Enough to meet the statement of each of 200 tables. Any other statement is prepared at its first use."""
+
+
+class StatementPath(ServerPath):
+    """Connects in the same way as ``records``, which is the path of the built-in workloads."""
+
+    ready_seconds = 60.0
+
+    def __init__(self, work: SingleStatements, records: ServerPath, channels: Channels, syntax: Syntax) -> None:
+        self._work, self._records, self._channels, self._syntax = work, records, channels, syntax
+        self.codec = f"{records.codec} statements"
+        self.place, self.seconds = records.place, records.seconds
+        self.connect_seconds, self.renewals = records.connect_seconds, records.renewals
+        sample = (str(work.draw(Phase.RUN, number)[0]) for number in range(_SAMPLED_OPERATIONS))
+        self._names = {text: name_of(text) for text in dict.fromkeys(sample)}
+        self._failure_without_rows = work.failure_without_rows or Result(Outcome.OK)
+        self._mistakes = {self._failure_without_rows.error}
+        self._logged_evictions = 0
+
+    def record_form(self) -> RecordForm:
+        return RecordForm(fields=("unused",), are_statements=True)
+
+    def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
+        return self._records.pool_sizes(clients, threads)
+
+    async def prepare(self) -> None:
+        await self._records.prepare()
+
+    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+        return await self._records.log_in(wire, pool, number)
+
+    def phase_engine(
+        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+    ) -> NativeEngine:
+        plan["recorded_as"] = [self._work.kind for _ in plan["recorded_as"]]
+        return super().phase_engine(source, table, threads, **plan)
+
+    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+        if topic == "settings":
+            failure = self._failure_without_rows
+            return self._channels.most_prepared(), MOST_RESULT_BYTES, failure.error, failure.detail
+        if topic == "to_prepare":
+            return list(self._names)
+        return (parse(words[0].decode(), self._syntax).text,)
+
+    def meaning(self, code: str, message: str) -> Result | None:
+        error = self._channels.error_of(code, message, is_reversible=False)
+        if error is None:
+            return None
+        if not error.is_mistake:
+            return error.result
+        self._mistakes.add(error.result.error)
+        return error.result._replace(detail=f"{self._work.place}: {error.result.detail}")
+
+    def is_mistake(self, error: str) -> bool:
+        return error in self._mistakes
+
+    def call_counts(self) -> Mapping[str, CallCounts]:
+        counted = self.connections.engine.statement_counts()
+
+        def total(name: str) -> int:
+            return sum(counts[name] for counts in counted)
+
+        if new_evictions := total("evictions") - self._logged_evictions:
+            self._channels.displaced(self.place, new_evictions)
+            self._logged_evictions += new_evictions
+        if not total("calls"):
+            return {}
+        without_rows = total("empty_queries") + total("empty_writes")
+        calls = CallCounts(
+            calls=total("calls"),
+            keys_found=total("rows"),
+            keys_absent=total("empty_queries"),
+            bytes_read=total("bytes_read"),
+            bytes_written=total("bytes_written"),
+            events={name: each * without_rows for name, each in self._work.events_without_rows.items() if without_rows},
+            statements=added([self._by_name(counts) for counts in counted if counts["sent"]]),
+        )
+        return {self._work.name: calls}
+
+    def _by_name(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
+        text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
+        name = self._names.get(text) or name_of(text)
+        return {name: StatementCounts(counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._work.place,))}

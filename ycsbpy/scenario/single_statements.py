@@ -1,0 +1,90 @@
+"""Lets the native engine run the built-in tests whose operation is one SQL statement, such as ``point_select``.
+
+A coroutine for each operation would double the client's CPU time. So Python calls the operation's function ahead of its
+time with a ``db`` that only records the statement, and the engine sends it. That is correct only for a function that
+keeps no state, and that asks of its result at most whether it has a row. No program can tell this from a user's
+function, so the operations are listed here. ``test_single_statements.py`` compares both paths for each of them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from ycsbpy._native.channels import Rows
+from ycsbpy.drivers.native_path import SingleStatements
+from ycsbpy.drivers.places import note_place
+from ycsbpy.scenario.model_identity import identity_of
+from ycsbpy.scenario.steps import result_of_exception, with_parameters
+
+if TYPE_CHECKING:
+    from ycsbpy._native.workload import DrawSource
+    from ycsbpy.drivers.native_path import SqlCall
+    from ycsbpy.ops import Phase
+    from ycsbpy.scenario.definition import Function, Scenario, Step
+    from ycsbpy.scenario.load_config import LoadConfig
+
+__all__ = ["OPERATIONS", "single_statements"]
+
+OPERATIONS = {"oltp": ("point_select", "update_index", "update_non_index", "delete"), "tpcb": ("select_only",)}
+"""By the name of their scenario."""
+
+
+def single_statements(
+    scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
+) -> SingleStatements | None:
+    """Describe the only operation of a run for the engine. Return ``None`` if the operation needs coroutines."""
+    if identity_of(config.source) is None or step.name not in OPERATIONS.get(scenario.name, ()):
+        return None
+    function = with_parameters(step, scenario, config)
+    empty, failure = _EmptyDb(), None
+    try:
+        next(function(empty, source.draw(0)).__await__(), None)
+    except AssertionError as error:
+        failure = result_of_exception(step, error)
+    if empty.statements != 1:  # as with index_updates=2
+        return None
+    return SingleStatements(
+        name=step.name,
+        kind=kind,
+        draw=_RecordingDb(function, source).draw,
+        place=empty.places.pop(),
+        events_without_rows=empty.events,
+        failure_without_rows=failure,
+    )
+
+
+class _EmptyDb:
+    """Shows what a function does if its statement finds no row."""
+
+    def __init__(self) -> None:
+        self.statements = 0
+        self.places: set[str] = set()
+        self.events: Counter[str] = Counter()
+
+    async def sql(self, *_call: object) -> Rows:
+        self.statements += 1
+        note_place(self.places)
+        return Rows()
+
+    def count(self, event: str) -> None:
+        self.events[event] += 1
+
+
+class _RecordingDb:
+    """Records the statement of each operation, and pretends that it has found a row."""
+
+    _call: SqlCall
+
+    def __init__(self, function: Function, source: DrawSource) -> None:
+        self._function, self._draw_of = function, source.draw
+        self._one_row = Rows([()])
+        self._one_row.changed = 1
+
+    async def sql(self, *call: str | int) -> Rows:
+        self._call = call
+        return self._one_row
+
+    def draw(self, _phase: Phase, number: int) -> SqlCall:
+        next(self._function(self, self._draw_of(number)).__await__(), None)  # it never has to wait
+        return self._call
