@@ -79,7 +79,7 @@ cdef class SqlStatement:
         """A call that is not sent yet. Raises TypeError for wrong values."""
         if len(values) != self.marks:
             raise TypeError(
-                f"the statement has {self.marks} placeholders, but the values are {len(values)}; write $1, $2 and so "
+                f"the statement has {self.marks} placeholders, but got {len(values)} value(s); write $1, $2 and so "
                 "on, not ? or %s, and pass each value as an argument of its own"
             )
         cdef Request request
