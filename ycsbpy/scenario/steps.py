@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -45,9 +44,6 @@ __all__ = [
 ]
 
 _DONE = Result(Outcome.OK)
-_DUPLICATE_NUMBER = re.compile(r"Duplicate entry '\d+' for key")
-"""The error of MySQL, MariaDB and TiDB when the id that they have generated for record 0 is another record's."""
-_ADVICE_ON_ZERO = "; if the key is AUTO_INCREMENT, insert draw.number + 1, because the server replaces the id 0"
 
 
 def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
@@ -127,7 +123,6 @@ class Performer(StepCall):
 
     def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
         self._step = step
-        self._is_load = phase == Phase.LOAD
         if phase != Phase.LOAD:
             table = replace(table, expected=step.expected | {ROLLBACK})
         self._is_transaction = bool(step.transaction) and not table.is_raw
@@ -148,8 +143,6 @@ class Performer(StepCall):
             return result_of_exception(self._step, error)
         if is_mistake(db, of_transaction):
             detail = exception_text(self._step, of_transaction or db._failure or error)  # noqa: SLF001
-            if self._is_load and _DUPLICATE_NUMBER.search(detail):
-                detail += _ADVICE_ON_ZERO
             return MistakeResult(failure.outcome, error=failure.error, detail=detail)
         return failure
 
