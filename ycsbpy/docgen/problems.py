@@ -10,7 +10,7 @@ __all__ = ["page"]
 
 _HEAD = """# Problems and warnings
 
-A [result](report.md#problems-come-first) lists its problems first, and the most severe one sets the exit code. A
+A [result](report.md#errors-warnings-and-exit-codes) lists its problems first, and the most severe one sets the exit code. A
 script should decide by a problem's `kind`, because titles and texts can be reworded. A missed target also has a
 `cause`, such as `few_clients`, and failed operations can have the cause `mistake`. A kind that can fail a
 command is only a warning if you allow it, or if it does not affect the result; each problem has its `exit_code`. This
@@ -33,31 +33,31 @@ _EXIT_CODES = {
 }
 """The kinds that can fail a command. All others are warnings."""
 _PAGES = {
-    "capacity.md#if-it-says-something-else": "this_client_is_the_limit not_held rare_stalls wide_interval",
-    "coming-from-go-ycsb.md#scripts": "write_conflicts",
-    "compare.md#in-ci": "got_slower not_compared inconclusive baseline_kept",
-    "databases.md#calls-that-are-given-up": "not_cancelled",
+    "capacity.md#troubleshooting": "this_client_is_the_limit not_held rare_stalls wide_interval",
+    "coming-from-go-ycsb.md#keep-your-existing-scripts": "write_conflicts",
+    "compare.md#gate-ci-on-a-regression": "got_slower not_compared inconclusive baseline_kept",
+    "databases.md#statement-cancellation": "not_cancelled",
     "databases.md#redis": "slower_updates",
-    "databases.md#when-a-server-fails": "connections_lost connections_renewed server_left_out member_left_out",
+    "databases.md#server-failures-and-failover": "connections_lost connections_renewed server_left_out member_left_out",
     "formats.md#a-full-disk": "file_not_written",
-    "formats.md#after-a-run-was-killed": "incomplete",
-    "load.md#how-many-clients-does-a-rate-need": "too_few_clients few_clients target_missed",
-    "load.md#objectives": "objective_missed stopped",
+    "formats.md#recover-the-results-of-a-killed-run": "incomplete",
+    "load.md#choose-the-number-of-clients": "too_few_clients few_clients target_missed",
+    "load.md#set-slos": "objective_missed stopped",
     "machines.md": "worker_lost shard_missing started_late ended_early not_together",
-    "own-statements.md#settings-of-a-session": "settings_not_kept",
-    "own-statements.md#statements-and-values": "statements_not_kept",
+    "own-statements.md#set-session-variables": "settings_not_kept",
+    "own-statements.md#statements-and-parameters": "statements_not_kept",
     "safety.md": "check_overridden mixed_data disk_almost_full",
     "scenarios.md#checks": "check_failed not_proven",
-    "scenarios.md#when-python-is-the-limit": "delayed_by_python",
+    "scenarios.md#when-python-is-the-bottleneck": "delayed_by_python",
     "sweep.md#the-result": "failed unfinished limited_by_the_client same_work",
     "tables.md#caches": "no_description notes_evicted keys_evicted",
-    "tables.md#long-loads": "load_incomplete load_unfinished load_not_checked records_lost",
-    "tables.md#records-that-runs-add-and-delete": "records_in_doubt table_emptied",
-    "tables.md#several-commands-at-once": "table_lost shared_table",
-    "tables.md#the-state-of-a-table": "schema_changed",
+    "tables.md#load-a-large-table-and-resume-the-load": "load_incomplete load_unfinished load_not_checked records_lost",
+    "tables.md#runs-that-insert-or-delete-records": "records_in_doubt table_emptied",
+    "tables.md#concurrent-commands-on-one-table": "table_lost shared_table",
+    "tables.md#incomplete-empty-or-changed-tables": "schema_changed",
     "traces.md": "trace_damaged trace_repeated popular_keys",
-    "why.md#a-silent-server": "no_answers",
-    "why.md#what-a-write-costs": "unequal_writes unequal_servers",
+    "why.md#when-the-server-stops-responding": "no_answers",
+    "why.md#durability": "unequal_writes unequal_servers",
 }
 """Where the manual says more about a kind."""
 
