@@ -11,20 +11,17 @@ from ycsbpy import Db, Draw, Scenario
 TABLES = ["tpcb_branches", "tpcb_tellers", "tpcb_accounts", "tpcb_history"]
 tpcb = Scenario("tpcb", recordcount=100_000, tables=TABLES, properties={"batch.size": 10_000})
 tpcb.parameter("test", "tpcb_like", "The name of pgbench's script.", choices=("tpcb_like", "select_only"))
-tpcb.parameter("index_first", default=False, meaning="PostgreSQL: whether accounts get their key before the load.")
 
 ACCOUNTS_OF_BRANCH = 100_000
 TELLERS_OF_BRANCH = 10
 
 
 @tpcb.schema
-async def create_tables(db: Db, *, index_first: bool) -> None:
-    """MySQL and TiDB store rows in the primary key, so they need it from the start. Only they execute /*! … */."""
-    key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
-    await db.sql(f"""
+async def create_tables(db: Db) -> None:
+    await db.sql("""
         CREATE TABLE tpcb_branches (bid int PRIMARY KEY, bbalance int, filler char(88));
         CREATE TABLE tpcb_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84));
-        CREATE TABLE tpcb_accounts (aid int {key}, bid int, abalance int, filler char(84));
+        CREATE TABLE tpcb_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84));
         CREATE TABLE tpcb_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22));
     """)
 
@@ -32,22 +29,12 @@ async def create_tables(db: Db, *, index_first: bool) -> None:
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
     """A branch is opened with its first account, because --shard cannot divide a load with several steps."""
-    number = draw.number
-    branch = number // ACCOUNTS_OF_BRANCH + 1
-    if number % ACCOUNTS_OF_BRANCH == 0:
+    branch = draw.number // ACCOUNTS_OF_BRANCH + 1
+    if draw.number % ACCOUNTS_OF_BRANCH == 0:
         await db.sql("INSERT INTO tpcb_branches (bid, bbalance) VALUES ($1, 0)", branch)
         for teller in range((branch - 1) * TELLERS_OF_BRANCH, branch * TELLERS_OF_BRANCH):
             await db.sql("INSERT INTO tpcb_tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
-    await db.sql("INSERT INTO tpcb_accounts VALUES ($1, $2, 0, '')", number + 1, branch)
-
-
-@tpcb.after_load
-async def add_primary_key(db: Db, *, index_first: bool) -> None:
-    """Build the index last, as pgbench does. That is faster, and the index is smaller."""
-    [(version,)] = await db.sql("SELECT version()")
-    is_mysql = version[0].isdigit()
-    if not index_first and not is_mysql:
-        await db.sql("ALTER TABLE tpcb_accounts ADD PRIMARY KEY (aid)")
+    await db.sql("INSERT INTO tpcb_accounts VALUES ($1, $2, 0, '')", draw.number + 1, branch)
 
 
 @tpcb.operation(weight=lambda test: test == "tpcb_like", transaction=True)

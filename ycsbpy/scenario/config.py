@@ -12,7 +12,7 @@ from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.shipped_workloads import is_script
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.scenario import index_first, oltp_rules
+from ycsbpy.scenario import oltp_rules
 from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
@@ -53,7 +53,6 @@ class ScenarioConfig(LoadConfig):
     def adapted(self, scenario: Scenario) -> Scenario:
         if oltp_rules.is_oltp(self):
             scenario = oltp_rules.without_unused_steps(scenario, self)
-        scenario = index_first.without_unused_after_load(scenario, self)
         return _with_chosen_transactions(scenario, self)
 
     def is_example(self, name: str) -> bool:
@@ -99,12 +98,8 @@ class ScenarioConfig(LoadConfig):
 
     def for_command(self, command: Command) -> Config:
         config: Config = self
-        if command == "load":
-            config = index_first.for_load_in_parts(self)
-            if oltp_rules.is_oltp(self):
-                config = oltp_rules.for_load(config, is_partial=bool(self.dividing_property()))
-        elif oltp_rules.is_oltp(self):
-            config = oltp_rules.for_run(self)
+        if oltp_rules.is_oltp(self):
+            config = oltp_rules.for_load(self) if command == "load" else oltp_rules.for_run(self)
         assert isinstance(config, ScenarioConfig)
         return config._with_blocks(command)  # noqa: SLF001  of the same class
 

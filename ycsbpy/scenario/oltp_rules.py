@@ -1,6 +1,7 @@
 """The rules for the shipped model ``oltp`` that the interface of scenarios cannot express.
 
-With ``table_prefix``, the tables are sysbench's: the model then has no load, and keeps no notes.
+With ``table_prefix``, the tables are sysbench's: the model then has no load, and keeps no notes. With ``index_first``,
+it has no ``after_load``, so that the parts of its load need not wait for each other.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -24,12 +25,14 @@ __all__ = [
     "check_may_drop",
     "for_load",
     "for_run",
+    "implied_by_parts",
     "is_oltp",
     "with_implied_values",
     "with_sysbench_names",
     "without_unused_steps",
 ]
 
+_IN_PARTS = "a load in parts"
 _ROWS_IN_BATCH = 1000
 """Also for small tables, because TiDB needs much more CPU for many small transactions."""
 
@@ -57,20 +60,36 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
     scenario = copy(scenario)
     if config.value("table_prefix"):
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
+    elif config.boolean("index_first"):
+        scenario._after_load_steps = {}
     return scenario
 
 
-def for_load(config: Config, *, is_partial: bool) -> Config:
+def for_load(config: LoadConfig) -> Config:
     """Return the configuration of a load. Raises ``UsageError`` if the tables are sysbench's."""
     if config.value("table_prefix"):
         raise config.error(
             "table_prefix", "is for tables that sysbench has prepared; leave it out to load ycsbpy's own"
         )
-    if not config.was_set("batch.size") and not is_partial:  # the shards of all releases must divide a load alike
-        config = config.with_value("batch.size", str(_ROWS_IN_BATCH), DEFAULT_BLOCKS)
+    adapted: Config = config
+    if not config.was_set("batch.size") and not config.dividing_property():  # all releases must divide shards alike
+        adapted = adapted.with_value("batch.size", str(_ROWS_IN_BATCH), DEFAULT_BLOCKS)
     if config.value("rand_type") != config.value("load_rand_type") and config.was_set("rand_type"):
-        return config.with_warning("rand_type: is for runs; load_rand_type sets the distribution of k in a load")
-    return config
+        adapted = adapted.with_warning("rand_type: is for runs; load_rand_type sets the distribution of k in a load")
+    if config.dividing_property() and not config.was_set("index_first") and not config.continues_load():
+        # Another part may be loaded by an earlier release, or with another recordcount.
+        values = {name: text for name, text in IDENTITIES["oltp"].earlier_values if not config.was_set(name)}
+        for name, text in values.items():
+            adapted = adapted.with_value(name, text, _IN_PARTS)
+        used = ", ".join(f"{name}={text}" for name, text in values.items())
+        adapted = adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
+    return adapted
+
+
+def implied_by_parts(config: Config) -> list[str]:
+    """The parameters that ``for_load`` has set for a partial load. They need not match those of an existing table,
+    because their values work with every completely loaded table."""
+    return [name for name in config.settings if config.origin(name) == _IN_PARTS]
 
 
 def for_run(config: LoadConfig) -> Config:

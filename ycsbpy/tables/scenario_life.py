@@ -15,8 +15,8 @@ from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.scenario.index_first import implied_by_parts
 from ycsbpy.scenario.load import ScenarioLoad
+from ycsbpy.scenario.oltp_rules import implied_by_parts
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.tables.created_note import CreatedNote

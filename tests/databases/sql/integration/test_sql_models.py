@@ -130,26 +130,6 @@ def test_tpcc_keeps_its_conditions_and_notices_each_broken_one(server):
     invoke(server, "drop --yes -P tpcc")
 
 
-@on(MariaDB, PostgreSQL)
-@pytest.mark.parametrize(
-    "loads",
-    [
-        ["-p recordcount=10", "-p recordcount=20 -p insertstart=10"],
-        ["-p recordcount=20 --shard 0/2", "-p recordcount=20 --shard 1/2 --resume"],
-    ],
-    ids=["grown", "shards"],
-)
-@pytest.mark.each_value_once
-def test_each_load_of_tpcb_leaves_the_accounts_with_their_primary_key(server, loads):
-    keys = "SELECT column_name FROM information_schema.key_column_usage WHERE table_name = 'tpcb_accounts'"
-    invoke(server, "drop --yes -P tpcb")
-    for flags in loads:
-        invoke(server, f"load -P tpcb --seed 1 -p batch.size=5 {flags}")
-        assert server.sql(keys) == "aid"
-    invoke(server, "verify data -P tpcb", recordcount=20)
-    invoke(server, "drop --yes -P tpcb")
-
-
 def use_tpcb(server):
     invoke(server, "load -P tpcb --threads 4", recordcount=30, dropdata=True)
     invoke(server, "run -P tpcb --threads 8", operationcount=40, diagnosis=False)
