@@ -34,7 +34,11 @@ from tidb_cluster import SingleTiDB
 if TYPE_CHECKING:
     from servers import Server
 
-SERVERS = {"mariadb": DATABASES["mariadb"].kind, "tidb": SingleTiDB, "postgresql": DATABASES["postgresql"].kind}
+SERVERS: dict[str, type[Server]] = {
+    "mariadb": DATABASES["mariadb"].kind,
+    "tidb": SingleTiDB,
+    "postgresql": DATABASES["postgresql"].kind,
+}
 ROWS = 100_000
 LEAST_THROUGHPUT, MOST_CPU = 0.85, 1.1
 """As multiples of sysbench's."""
