@@ -20,7 +20,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from statistics import median
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
@@ -34,7 +34,7 @@ from tidb_cluster import SingleTiDB
 if TYPE_CHECKING:
     from servers import Server
 
-SERVERS: dict[str, type[Server]] = {
+SERVERS: dict[str, Any] = {
     "mariadb": DATABASES["mariadb"].kind,
     "tidb": SingleTiDB,
     "postgresql": DATABASES["postgresql"].kind,
