@@ -84,7 +84,7 @@ int main(int argc, char** argv) {
     std::vector<char> reply(16 * 1024);
     for (long answered = 0; answered < reads;) {
         const int ready = epoll_wait(poller, events.data(), static_cast<int>(events.size()), 10'000);
-        require(ready > 0, "no answer within 10 s");
+        require(ready > 0, "no response within 10 s");
         for (int place = 0; place < ready; ++place, ++answered) {
             const int fd = events[place].data.fd;
             const bool is_whole = recv(fd, reply.data(), reply.size(), 0) == kReplyBytes;

@@ -186,7 +186,7 @@ cdef class Channel:
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():
-            self.lose("timeout", f"no answer within {self.limit_ns / 1e9:g} s")
+            self.lose("timeout", f"no response within {self.limit_ns / 1e9:g} s")
         else:
             self.set_timer()
 

@@ -7,6 +7,8 @@ from libc.stdint cimport INT32_MAX, INT32_MIN
 
 from cxx_channels cimport is_whole
 
+from ycsbpy.wording import counted as _counted
+
 
 cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
     OF_NULL
@@ -79,8 +81,8 @@ cdef class SqlStatement:
         """A call that is not sent yet. Raises TypeError for wrong values."""
         if len(values) != self.marks:
             raise TypeError(
-                f"the statement has {self.marks} placeholders, but got {len(values)} value(s); write $1, $2 and so "
-                "on, not ? or %s, and pass each value as an argument of its own"
+                f"the statement has {_counted(self.marks, 'placeholder')}, but got {_counted(len(values), 'value')}; "
+                "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
             )
         cdef Request request
         if self.shapes is not None and has_rare_value(values) and (shaped := self.shapes.fit(values)) is not None:

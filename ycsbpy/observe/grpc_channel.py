@@ -37,7 +37,7 @@ def call_problem(error: Any, timeout_s: float, *, tls: bool) -> str:
     """Why a gRPC call failed, in a few words."""
     code, details = error.code().name, error.details() or ""
     if code == "DEADLINE_EXCEEDED":
-        return f"no answer within {timeout_s:.3g} s"
+        return f"no response within {timeout_s:.3g} s"
     if code == "UNIMPLEMENTED":
         return "the server at this address is not PD"
     if "refused" in details:

@@ -88,7 +88,7 @@ class Call {
             return finish(fields);
         }
         if (!is_grpc) {
-            return refuse(from_http(_http_status), "the answer is not application/grpc");
+            return refuse(from_http(_http_status), "the response is not application/grpc");
         }
         return _progress;
     }
@@ -180,16 +180,16 @@ class Call {
             }
         }
         if (!has_status) {
-            return end(from_http(_http_status), Origin::stream, "the answer ends without a grpc-status");
+            return end(from_http(_http_status), Origin::stream, "the response ends without a grpc-status");
         }
         if (_status.code != StatusCode::ok) {
             return _progress;
         }
         if (_reader.is_within()) {
-            return refuse(StatusCode::internal, "the answer ends within a message");
+            return refuse(StatusCode::internal, "the response ends within a message");
         }
         if (_kind == CallKind::unary && _messages != 1) {
-            return refuse(StatusCode::unimplemented, "the answer to a unary call is not one message");
+            return refuse(StatusCode::unimplemented, "the response to a unary call is not one message");
         }
         return _progress;
     }

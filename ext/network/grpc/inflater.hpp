@@ -30,7 +30,7 @@ enum class ReadError : std::uint8_t {
 
 class Inflater {
   public:
-    static constexpr const char* kProblem = "the answer is compressed, but is not valid gzip or deflate";
+    static constexpr const char* kProblem = "the response is compressed, but is not valid gzip or deflate";
 
     /// Inflate a message of at most `limit` bytes into `out`.
     [[nodiscard]] ReadError inflate(std::span<const std::byte> message, std::size_t limit, http2::Buffer& out) {
@@ -83,7 +83,7 @@ class Inflater {
 class Inflater {
   public:
     static constexpr const char* kProblem =
-        "the answer is compressed, but ycsbpy was built without zlib; install its headers and reinstall ycsbpy, or "
+        "the response is compressed, but ycsbpy was built without zlib; install its headers and reinstall ycsbpy, or "
         "write tikv.driver=python";
 
     [[nodiscard]] static ReadError inflate(std::span<const std::byte>, std::size_t, http2::Buffer&) noexcept {

@@ -572,7 +572,7 @@ class Connection : public ConnectionCore {
         }
         _settled = true;
         if (!may_reply()) {
-            return fail({ErrorCode::enhance_your_calm, "the peer does not read the answers that it asks for"});
+            return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
         write_frame(FrameType::settings, flag::kAck, 0, 0);
         _handler.on_settings(_peer);
@@ -606,7 +606,7 @@ class Connection : public ConnectionCore {
             return false;
         }
         if (!may_reply()) {
-            return fail({ErrorCode::enhance_your_calm, "the peer does not read the answers that it asks for"});
+            return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
         store64(write_frame(FrameType::ping, flag::kAck, 0, 8), payload);
         return true;

@@ -161,7 +161,7 @@ class Session final : public servers::Session {
             return restart(index);
         }
         if (status.origin != grpc::Origin::server) {
-            _why_ending = "the server has ended a call without an answer";
+            _why_ending = "the server has ended a call without a response";
             exchange.call().fail_unsettled("connection_lost", status.message);
             return finish(index);
         }

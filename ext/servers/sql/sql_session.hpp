@@ -192,7 +192,7 @@ class SqlSession : public servers::Session {
         }
         _call->refused(_part, code, message);
         if (_call->after() == servers::After::close) {
-            _call->fail_unsettled("not_sent", "an earlier part of the batch got no answer");
+            _call->fail_unsettled("not_sent", "an earlier part of the batch got no response");
             _part = _call->rows;
         }
         next_part();

@@ -284,7 +284,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             if (Client& client = _clients[index]; client.wait == Wait::answer && client.connection == &connection) {
                 --connection.calls;
                 if (client.deadline_ns <= now) {
-                    client.call.give_up("timeout", within("no answer"));
+                    client.call.give_up("timeout", within("no response"));
                 } else {
                     client.call.give_up(error, detail);
                 }
@@ -400,7 +400,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         if (client.has_progressed()) {
             renew(client, index, now);
         } else if (client.wait == Wait::answer) {
-            close(*client.connection, "connection_lost", "it was closed, because another call got no answer");
+            close(*client.connection, "connection_lost", "it was closed, because another call got no response");
         } else {
             const std::string problem = _shared.problem(client.pool);
             stop_waiting(index, "no_connection", problem.empty() ? within("no connection") : problem, now);

@@ -95,7 +95,7 @@ class BatchParts {
         Batch& batch = batch_of(part);
         FoundValues found;
         if (!found.read(answer)) {
-            return self().finish(part, index, Outcome::failed, "bad_row", "the answer cannot be read", now);
+            return self().finish(part, index, Outcome::failed, "bad_row", "the response cannot be read", now);
         }
         std::string whole;
         std::erase_if(part.rows, [&](std::uint32_t number) {

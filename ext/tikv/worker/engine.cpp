@@ -90,7 +90,7 @@ bool Engine::has_tls() noexcept {
 Learnt Engine::learn(std::string_view answer, std::uint32_t field) {
     std::vector<tikv::LedRegion> regions;
     if (!kvproto::read_led_regions(answer, field, regions)) {
-        throw std::invalid_argument("PD's answer cannot be read");
+        throw std::invalid_argument("PD's response cannot be read");
     }
     Learnt learnt{regions.size(), regions.empty() ? std::string() : regions.back().region.end};
     _parts->shared.regions.learn(std::move(regions));

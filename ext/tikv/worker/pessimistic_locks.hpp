@@ -70,7 +70,7 @@ class PessimisticLocks {
         const std::size_t count = client.transaction->locking;
         const auto row = [&](std::size_t i) -> CallRow& { return call.room[client.rows[i]]; };
         if (call.kind == CallKind::lock && !kvproto::read_locked(answer.body, count, row)) {
-            return self().finish(client, index, Outcome::failed, "store_error", "the answer cannot be read", now);
+            return self().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
         }
         call.transaction.last_locked = std::max(call.transaction.last_locked, row(count - 1).key);
         client.rows.erase(client.rows.begin(), client.rows.begin() + static_cast<std::ptrdiff_t>(count));

@@ -55,7 +55,7 @@ class RowReads {
         });
         if (!good || !problem.empty()) {
             return self().finish(client, index, Outcome::failed, "bad_row",
-                                 good ? problem : "the answer cannot be read", now);
+                                 good ? problem : "the response cannot be read", now);
         }
         client.scanned += rows;
         if (client.scanned >= client.op.scan_length) {

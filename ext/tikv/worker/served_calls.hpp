@@ -199,7 +199,7 @@ class ServedCalls {
                good;
         const bool has_text = good && error.kind == kvproto::KeyErrorKind::abort;
         self().finish(client, index, Outcome::failed, "store_error",
-                      has_text ? error.body : "the answer cannot be read", now);
+                      has_text ? error.body : "the response cannot be read", now);
     }
 
     // ---- scans

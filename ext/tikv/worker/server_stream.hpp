@@ -316,7 +316,7 @@ class ServerStream {
                 return;
             }
             if (_call.progress() == grpc::Progress::finished || _broken) {
-                lose("connection_lost", _broken ? std::string("an answer cannot be read") : ended());
+                lose("connection_lost", _broken ? std::string("a response cannot be read") : ended());
                 return;
             }
             if (static_cast<std::size_t>(count) < room.size()) {

@@ -179,7 +179,7 @@ class StoreConnection final : public ServerStream {
         }
         std::erase(_unsent, _slots[slot_of(id)].batch);
         if (const std::uint32_t client = free_slot(id); client != kNoClient) {
-            _owner.not_answered(client, is_ok ? "an answer cannot be read" : status.message, status.unprocessed);
+            _owner.not_answered(client, is_ok ? "a response cannot be read" : status.message, status.unprocessed);
         }
     }
 

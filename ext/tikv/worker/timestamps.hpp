@@ -80,7 +80,7 @@ class Timestamps {
         _links.check_responses(now, [&](auto& connection) {
             const bool is_replaced = connection.address() != pd->address;
             if (connection.in_flight() != 0 && (is_replaced || waited_ns >= kPatienceNs)) {
-                connection.lose("no_timestamp", is_replaced ? "PD has another leader" : "no answer in time");
+                connection.lose("no_timestamp", is_replaced ? "PD has another leader" : "no response in time");
             }
         });
     }

@@ -135,7 +135,7 @@ class Transactions {
             const bool good = kvproto::each_pair(
                 answer, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
-                return self().finish(client, index, Outcome::failed, "bad_row", "the answer cannot be read", now);
+                return self().finish(client, index, Outcome::failed, "bad_row", "the response cannot be read", now);
             }
         }
         if (!error.empty()) {

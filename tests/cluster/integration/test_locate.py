@@ -135,7 +135,7 @@ def test_no_pd_answers() -> None:
     with listener() as silent, listener(lambda connection: connection.sendall(b"SSH-2.0-x\r\n")) as other:
         for endpoints, text in [
             ([CLOSED], "connection refused"),
-            ([silent], "no answer within 0.3 s"),
+            ([silent], "no response within 0.3 s"),
             ([CLOSED, silent], "; "),
             (["no.such.host.invalid:2379"], "the host name cannot be resolved"),
             ([other], ""),

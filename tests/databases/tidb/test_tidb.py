@@ -77,7 +77,7 @@ class Node:
         pytest.param({"here": [CLIENT], "obeys": False}, {"process": "9a2b"}, 1, False, id="it goes on"),
         pytest.param({"elsewhere": [CLIENT]}, {}, 1, True, id="another node"),
         pytest.param({}, {}, 0, True, id="it has ended"),
-        pytest.param({"warnings": [["Warning", 1105, "no answer"]]}, {}, 0, False, id="a silent node"),
+        pytest.param({"warnings": [["Warning", 1105, "no response"]]}, {}, 0, False, id="a silent node"),
         pytest.param({"error": 1105}, {}, 0, False, id="a dead node"),
         pytest.param({"here": [STRANGER], "nodes": "0000bbbb"}, {}, 0, False, id="another cluster"),
         pytest.param({"nodes": "0000bbbb"}, {"host": "db1"}, 0, True, id="a restart"),

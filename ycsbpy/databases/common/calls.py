@@ -143,7 +143,7 @@ class Calls:
             is_lost = False
             raise
         except TimeoutError:
-            raise ClusterError(f"{place}: no answer within {seconds:g} s") from None
+            raise ClusterError(f"{place}: no response within {seconds:g} s") from None
         except Exception as error:
             refusal = self._refusal(error)
             if connection is not None and refusal is not None and connector.renewals.is_sign(refusal):
@@ -196,7 +196,7 @@ class Calls:
 
     def _too_late(self, connections: Connections[C], if_lost: Outcome, *, was_sent: bool) -> Result:
         if was_sent:
-            return Result(if_lost, error="timeout", detail=f"no answer within {self.seconds:g} s")
+            return Result(if_lost, error="timeout", detail=f"no response within {self.seconds:g} s")
         detail = self._why_unconnected.get(connections) or f"no connection within {self.seconds:g} s"
         return Result(Outcome.FAILED, error="no_connection", detail=detail)
 

@@ -78,7 +78,7 @@ class Connector(ABC, Generic[C]):
             reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
             raise ClusterError(f"cannot connect to {self.place}: {reason}") from error
         except TimeoutError:
-            raise ClusterError(f"cannot connect to {self.place}: no answer within {self.seconds:g} s") from None
+            raise ClusterError(f"cannot connect to {self.place}: no response within {self.seconds:g} s") from None
         except ClusterError:
             raise
         except Exception as error:

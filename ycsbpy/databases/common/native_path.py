@@ -128,7 +128,7 @@ class ServerPath(NativePath):
         except YcsbpyError:
             raise
         except TimeoutError:
-            reason = f"no answer within {self.connect_seconds:g} s"
+            reason = f"no response within {self.connect_seconds:g} s"
         except ConnectionRefusedError:
             reason = "nothing listens there"
         except Exception as error:  # noqa: BLE001  the server's messages are not trusted

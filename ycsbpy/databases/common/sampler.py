@@ -144,7 +144,7 @@ class Sampler:
             async with asyncio.timeout(_ANSWER_S):
                 return await self._look()
         except TimeoutError:
-            self._why_failed = f"no answer within {_ANSWER_S:g} s"
+            self._why_failed = f"no response within {_ANSWER_S:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the run must go on
             self._why_failed = printable(one_line(error), 200)
         finally:

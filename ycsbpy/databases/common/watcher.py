@@ -238,7 +238,7 @@ class ServerWatcher:
             async with asyncio.timeout(seconds + _ROUND_TRIPS_OF_READING * self._round_trip_s):
                 return await question, ""
         except TimeoutError:
-            return None, f"no answer within {seconds:g} s"
+            return None, f"no response within {seconds:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
             return None, printable(one_line(error), 200)
 

@@ -59,7 +59,7 @@ class Hosts:
                     if role in self._roles:
                         self._wrong_role.add(server)
                 except TimeoutError:
-                    reasons[server] = f"no answer within {settings.server_seconds:.3g} s"
+                    reasons[server] = f"no response within {settings.server_seconds:.3g} s"
                     down.append(server)
                 except Exception as error:  # noqa: BLE001  the next server may work
                     reasons[server] = self._why_not(error)

@@ -61,7 +61,7 @@ class Connection(asyncio.Protocol):
             raise reply
         return reply
 
-    def abort(self, reason: str = "the connection was closed, because another call on it got no answer") -> None:
+    def abort(self, reason: str = "the connection was closed, because another call on it got no response") -> None:
         self.is_open = False
         self._transport.abort()
         while self._waiting:

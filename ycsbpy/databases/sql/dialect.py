@@ -198,7 +198,7 @@ class Dialect(Connector[SqlConnection]):
             yield
         except (Exception, asyncio.CancelledError) as error:
             if len(self.addresses) > 1:
-                reason = self.why_not(error) if isinstance(error, Exception) else "no answer"
+                reason = self.why_not(error) if isinstance(error, Exception) else "no response"
                 connection_log().left_out(self.place_at(host, port), reason)
             raise
 

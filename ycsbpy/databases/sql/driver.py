@@ -50,7 +50,7 @@ _OK = Outcome.OK
 _DONE, _MISSING = Result(_OK), Result(Outcome.NOT_FOUND)
 _NOT_TEXT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
 _NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
-_NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no answer")
+_NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no response")
 _NOT_STORED = Result(
     Outcome.UNKNOWN,
     error="not_stored",

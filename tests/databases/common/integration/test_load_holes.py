@@ -84,7 +84,7 @@ def test_an_undisturbed_load_reads_only_its_sample(server, table, monkeypatch):
 @on(Redis)
 def test_a_disturbed_load_that_cannot_be_read_is_no_success(server, table, losing, monkeypatch):
     async def fail(*_):
-        raise ClusterError("no answer")
+        raise ClusterError("no response")
 
     with monkeypatch.context() as patched:
         patched.setattr(holes, "exist", fail)

@@ -164,7 +164,7 @@ def test_a_lost_answer_is_unknown_only_for_a_write(table, command, outcome):
             with server.frozen():
                 await db.command(command, table)
 
-        assert failure_of(server, work, **{"redis.read_timeout": "1s"}) == (outcome, "no answer within 1 s")
+        assert failure_of(server, work, **{"redis.read_timeout": "1s"}) == (outcome, "no response within 1 s")
 
 
 def test_a_script_that_a_replica_refuses_has_failed_and_renews_the_connection(table):

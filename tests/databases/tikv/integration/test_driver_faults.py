@@ -93,7 +93,7 @@ WRITE_FAULTS: dict[str, tuple[list[dict[str, Any]], Outcome, str]] = {
     "lost, then served": ([LOST], OK, ""),
     "lost, then too large": ([LOST, TOO_LARGE], FAILED, "raft_entry_too_large"),
     "lost, then busy": ([LOST, BUSY], UNKNOWN, "server_is_busy"),
-    "no answer": ([{"silence": True, "applied": True, "times": 99}], UNKNOWN, "timeout"),
+    "no response": ([{"silence": True, "applied": True, "times": 99}], UNKNOWN, "timeout"),
     "unavailable": (
         [{"status": grpc.StatusCode.UNAVAILABLE, "applied": True, "times": 99}],
         UNKNOWN,
@@ -127,7 +127,7 @@ async def write_meets(name: str, kind: str, case: str) -> None:
     if name != "tikv-client" and case in NOT_REPEATED:
         outcome, error = UNKNOWN, NOT_REPEATED[case]
     is_repeated = name == "tikv-client" and any("times" in fault for fault in faults)
-    timeout = 3 if case == "no answer" else 1 if is_repeated else 20
+    timeout = 3 if case == "no response" else 1 if is_repeated else 20
     async with ScriptedCluster() as cluster, opened(name, cluster, tikv_timeout=timeout) as driver:
         cluster.data[b"usertable:user1"] = STORED
         for fault in faults:
