@@ -13,6 +13,7 @@ import ycsbpy
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
+from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.fleet import local, worker, workers
 from ycsbpy.fleet.crew import Crew
@@ -69,7 +70,8 @@ def run(files="workloada", **properties):
 
 
 def job_of(files="workloada", command="run", database="memory", **properties):
-    return Job.of(command, database, configured([files], arguments={**SMALL, **properties}))
+    config = configured([files], arguments={**SMALL, **properties}, extra=driver_properties(database))
+    return Job.of(command, database, config)
 
 
 async def look_up(db):
@@ -295,8 +297,41 @@ TIMED = {"threadcount": 64, "operationcount": 0, "maxexecutiontime": 60}
 def test_auto_takes_the_processes_that_help(files, properties, processes, monkeypatch):
     monkeypatch.setattr("ycsbpy.runner.processes.usable_cores", lambda: 8)
     monkeypatch.setattr("ycsbpy.runner.processes.memory_limit", lambda: 2**40)
-    job = job_of(files, **{"database": "tikv", "tikv.pd": "127.0.0.1:1", **properties})
+    job = job_of(files, **{"database": "tikv", "tikv.pd": "pd.invalid:1", **properties})
     assert workers._helpful_count(job, database_of(job.database, job.config)) == processes
+
+
+def addresses_of_each_database(host):
+    return [
+        {"database": "tikv", "tikv.pd": f"{host}:1"},
+        {"database": "mysql", "mysql.host": host.strip("[]")},
+        {"database": "tidb", "tidb.instances": f"db.invalid:1,{host}:1"},
+        {"database": "pg", "pg.host": host.strip("[]")},
+        {"database": "redis", "redis.addr": f"{host}:1"},
+        {"database": "etcd", "etcd.endpoints": f"http://{host}:1"},
+        {"database": "mongodb", "mongodb.url": f"mongodb://{host}/ycsb"},
+    ]
+
+
+def automatic_count(address, monkeypatch, cores=8, usable=8):
+    """No server is contacted."""
+    monkeypatch.setattr("os.cpu_count", lambda: cores)
+    monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: usable)
+    job = job_of(**address, **LONG, engine="python")
+    return workers._helpful_count(job, database_of(job.database, job.config))
+
+
+@pytest.mark.parametrize(
+    ("host", "processes"), [("127.0.0.2", 4), ("localhost", 4), ("[::1]", 4), ("localhost.invalid", 8)]
+)
+def test_auto_leaves_half_of_the_cores_to_a_local_server(host, processes, monkeypatch):
+    counts = {one["database"]: automatic_count(one, monkeypatch) for one in addresses_of_each_database(host)}
+    assert counts == dict.fromkeys(counts, processes)
+
+
+@pytest.mark.parametrize(("cores", "usable", "processes"), [(1, 1, 1), (2, 2, 1), (3, 3, 1), (16, 4, 4), (16, 12, 8)])
+def test_cores_outside_the_clients_quota_count_for_the_local_server(cores, usable, processes, monkeypatch):
+    assert automatic_count({"database": "pg", "pg.host": "/run/postgresql"}, monkeypatch, cores, usable) == processes
 
 
 @pytest.mark.parametrize(
@@ -346,7 +381,20 @@ def test_only_the_shipped_models_need_not_opt_in(monkeypatch, tmp_path):
 )
 def test_auto_is_advised_where_it_helps(plan, cores, advice, monkeypatch):
     monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: cores)
-    assert re.search(advice, advice_on_processes(PhasePlan(Phase.RUN, None, **plan), shares_data=True))
+    assert re.search(advice, advice_on_processes(PhasePlan(Phase.RUN, None, **plan), driver_of_pd("pd.invalid:1")))
+
+
+@pytest.mark.parametrize(("cores", "is_advised"), [(2, False), (4, True)])
+def test_auto_is_not_advised_if_the_local_server_would_keep_the_other_core(cores, is_advised, monkeypatch):
+    monkeypatch.setattr("os.cpu_count", lambda: cores)
+    monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: cores)
+    advice = advice_on_processes(PhasePlan(Phase.RUN, None, clients=8), driver_of_pd("127.0.0.1:1"))
+    assert ("--workers auto" in advice) == is_advised
+
+
+def driver_of_pd(address):
+    job = job_of(database="tikv", **{"tikv.pd": address})
+    return database_of(job.database, job.config).driver()
 
 
 def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):

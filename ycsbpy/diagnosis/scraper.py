@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.diagnosis.metrics import Growth, parse
 from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.store_facts import Store, host_of, stores_to_json
+from ycsbpy.measure.store_facts import Store, host_of, is_on_this_machine, stores_to_json
 from ycsbpy.observe.pd_http import PdHttp, ssl_context
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.processes.cpus import machine_ticks
@@ -136,7 +136,7 @@ class _Source:
             reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
             return
-        if figures and host_of(self.store.address) == "localhost":
+        if figures and is_on_this_machine(self.store.address):
             figures |= machine_ticks()
         with self._lock:
             half_s = (time.time() - began_s) / 2

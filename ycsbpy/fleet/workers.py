@@ -16,7 +16,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.native_choice import not_native
-from ycsbpy.runner.processes import most_processes, useful_processes
+from ycsbpy.runner.processes import processes_beside_server, useful_processes
 from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
 from ycsbpy.wording import counted
 
@@ -161,10 +161,12 @@ def _automatic_count(running: RunningJob, database: Database) -> int:
 def _helpful_count(job: Job, database: Database) -> int:
     if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
         return 1
-    plan = phase_plans(job, load_first=False)[-1]
-    if job.workload.native_source is not None and not not_native(database.driver(), job.workload, plan):
+    plan, driver = phase_plans(job, load_first=False)[-1], database.driver()
+    if job.workload.native_source is not None and not not_native(driver, job.workload, plan):
         return 1  # the engine uses all cores by itself
-    return useful_processes(plan) if job.search is None else most_processes()  # a search chooses clients and rates
+    if job.search is not None:  # a search chooses its own clients and rates
+        return processes_beside_server(driver)
+    return useful_processes(plan, driver)
 
 
 def _for_processes(job: Job, count: int, where: str) -> Job:

@@ -15,6 +15,7 @@ __all__ = [
     "StorePoint",
     "differences",
     "host_of",
+    "is_on_this_machine",
     "later_by",
     "overview",
     "stores_from_json",
@@ -80,6 +81,11 @@ def host_of(address: str) -> str:
     """The host in ``host:port``. All addresses of the own machine give ``localhost``."""
     host = address.rpartition(":")[0]
     return "localhost" if host.startswith("127.") or host == "[::1]" else host
+
+
+def is_on_this_machine(address: str) -> bool:
+    """Whether a server shares the client's machine: its address is a Unix socket, or on the loopback interface."""
+    return address.startswith(("/", "@", "localhost:", "127.", "[::1]")) or address == "localhost"
 
 
 def overview(stores: Sequence[Store]) -> dict[str, str]:

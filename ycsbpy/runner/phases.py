@@ -370,7 +370,7 @@ class _PhaseRun:
         summary = self._plan.summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
         if result.delays is not None:
-            advice = advice_on_processes(self._plan, shares_data=unwrapped(self._state.driver).keeps_data)
+            advice = advice_on_processes(self._plan, unwrapped(self._state.driver))
             if delayed := result.delays.problem(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))

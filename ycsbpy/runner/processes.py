@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import math
+import os
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.processes.memory_limit import memory_limit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["advice_on_processes", "most_processes", "useful_processes"]
+__all__ = ["advice_on_processes", "processes_beside_server", "useful_processes"]
 
 _BYTES_EACH = 200 * 2**20
 _CLIENTS_EACH = 2
@@ -30,9 +34,21 @@ def most_processes() -> int:
     return max(1, min(usable_cores(), memory_limit() // _BYTES_EACH))
 
 
-def useful_processes(plan: PhasePlan) -> int:
+def processes_beside_server(driver: DriverBase) -> int:
+    """The most processes that ``--workers auto`` starts. A server on the same machine keeps half of its cores.
+
+    An SQL server needs several times the client's CPU time for an operation. Further client processes would take the
+    server's cores, and lower the throughput.
+    """
+    address_of = capabilities_of(driver).address
+    if address_of is None or not any(map(is_on_this_machine, address_of(driver).split(","))):
+        return most_processes()
+    return max(1, min(most_processes(), (os.cpu_count() or 1) // 2))
+
+
+def useful_processes(plan: PhasePlan, driver: DriverBase) -> int:
     """The processes among which a phase is worth dividing."""
-    return max(1, min(most_processes(), plan.clients // _CLIENTS_EACH, *_limits_by_work(plan)))
+    return max(1, min(processes_beside_server(driver), plan.clients // _CLIENTS_EACH, *_limits_by_work(plan)))
 
 
 def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
@@ -47,17 +63,19 @@ def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
         yield 1
 
 
-def advice_on_processes(plan: PhasePlan, *, shares_data: bool) -> str:
-    """What helps if Python has delayed a phase. ``shares_data`` is False if each process has its own database."""
+def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
+    """What the user can do if Python has delayed a phase."""
     if not plan.shard.is_whole:
         return _advice_for_shards(plan.shard.count)
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"
     if most_processes() == 1:
         return "use a machine with more cores, and --workers auto"
+    if processes_beside_server(driver) == 1:
+        return "use a machine that the server does not share, or more processes with --workers N"
     if plan.clients == 1:
         return f"use more processes with --workers auto, which needs at least --threads {2 * _CLIENTS_EACH}"
-    if shares_data and useful_processes(plan) > 1:
+    if driver.keeps_data and useful_processes(plan, driver) > 1:
         return "use more processes with --workers auto"
     return "use more processes with --workers N (--workers auto would take only one here)"
 

@@ -43,6 +43,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_facts import Counters, Setup
+from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.processes.cpus import machine_ticks
 
 if TYPE_CHECKING:
@@ -67,7 +68,6 @@ _FEWEST_PINGS, _MOST_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
 """Some servers tell their uptime in whole seconds."""
-_ON_THIS_MACHINE = re.compile(r"/|localhost\b|127\.|\[::1\]")
 _OF_COMMANDS = ("commands:", "command_s:")
 _FEWEST_SCANS = 3
 _LARGE_TABLE = 200
@@ -326,7 +326,7 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         for name, value in grown.items():
             growth[name] = round(growth.get(name, 0.0) + max(0.0, value), 6)
     reading = first.reading
-    if reading.samples and all(map(_ON_THIS_MACHINE.match, reading.samples)):
+    if reading.samples and all(map(is_on_this_machine, reading.samples)):
         growth |= {name: ticks - first.machine.get(name, ticks) for name, ticks in last.machine.items()}
     requests = {**_ONE_EACH, **reading.requests_per_record}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]

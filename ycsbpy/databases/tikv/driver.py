@@ -99,6 +99,7 @@ class TikvDriver(Driver):
 
     _ycsbpy_capabilities = Capabilities(
         needs_tikv=True,
+        address=lambda driver: ",".join(driver.settings.pd),
         reports_waits_to=lambda driver, say: driver.reports_waits_to(say),
         expiring_insert=_expiring_insert,
     )
