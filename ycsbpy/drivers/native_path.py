@@ -119,7 +119,7 @@ class NativePath(ABC):
         raise NotImplementedError
 
     def call_counts(self) -> Mapping[str, CallCounts]:
-        """What the engine has counted of such statements so far, by the name of their operation."""
+        """The counts of a scenario's statements that the engine has sent so far, by the name of their operation."""
         return {}
 
     def is_mistake(self, error: str) -> bool:

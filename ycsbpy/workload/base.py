@@ -177,7 +177,7 @@ class Workload(ABC):
         return None
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
-        """What ``_ycsbpy_connect`` does first. The native engine needs only this part."""
+        """Read what the operations need from the database, before the clients of a phase connect on either path."""
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Get ready for a phase, before its clock starts. Return whether this has connected the clients."""

@@ -52,7 +52,7 @@ class ServerPath(NativePath):
     """The time limit of a call."""
     connect_seconds = 10.0
     ready_seconds = 0.0
-    """How long the phase waits at least for connections that are still preparing statements."""
+    """Raises the connect timeout to this many seconds, for connections that prepare many statements at login."""
     renewals = Renewals()
     """The object of the driver's connections."""
 
