@@ -9,14 +9,14 @@ With ``--only tidb``, it runs on TiDB over one store. ``YCSBPY_TIDB_SERVER``, ``
 It starts the servers of the tests (``.ci/install-servers``), one at a time. Workloads C and A have 10,000 records of
 1 kB and uniform keys; a load begins without a table. All programs make the same number of operations, on the same
 number of connections, and take turns. Only ``redis-shared`` differs: there, go-ycsb keeps a connection for each client.
-``contestants.py`` says how they are counted. The table shows medians. "Times less" is a program's CPU time divided by
-ycsbpy's in the same round. The servers share the machine, so rates say little.
+``contestants.py`` says how they are counted. The table shows medians. A ratio is a program's CPU time divided by
+ycsbpy's in the same round. The servers share the machine, so throughputs say little.
 
 In workload C, all programs read the same rows: also sysbench, pgbench and redis-benchmark, if they are in ``PATH``.
 "Bare TCP" is ``echo.cpp``, the floor for any client. In workload A, each program has its own table. go-ycsb's update in
 etcd replaces the record by one field, so the server's time has no limit there.
 
-The exit code is 1 if ycsbpy misses a budget against go-ycsb, or if the runs are too short to tell.
+The exit code is 1 if ycsbpy has regressed against go-ycsb, or if the runs are too short to tell.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 from contestants import Result, bare_tcp, build_echo, go_ycsb, without_start, ycsbpy
 from database_tools import DATABASES, LOADED, READ_KEYS, READ_TABLE, RECORDS, Database
 from harness import machine
-from rounds import times_less, with_range
+from rounds import ratios, with_range
 
 WORKLOADS = ("C", "A", "load")
 """In this order, because a load removes the tables of the others."""
@@ -49,7 +49,7 @@ TRIAL = 4096
 LEAST_EACH = 50
 """Operations of each client, so that they outweigh its login."""
 HEAD = """\
-| Server | Workload | Clients | Program | Client, µs | Times less | Budget | Server, µs | Times less | ops/s |
+| Server | Workload | Clients | Program | Client, µs | ÷ ycsbpy's | Limit | Server, µs | ÷ ycsbpy's | ops/s |
 | --- | --- | --: | --- | --: | --: | --: | --: | --: | --: |"""
 
 
@@ -119,15 +119,15 @@ class Comparison:
             self.missed.append(f"{case}: too short to judge; raise --seconds")
         for program, runs in results.items():
             client_us, server_us = [run.cpu_us for run in runs], [run.server_us for run in runs]
-            of_client = times_less((run.cpu_us for run in ours), client_us)
-            of_server = times_less((max(run.server_us, 0.1) for run in ours), server_us)
-            budget = self.database.budgets.get(workload, 0) if program == GO else 0
+            of_client = ratios(client_us, (run.cpu_us for run in ours))
+            of_server = ratios(server_us, (max(run.server_us, 0.1) for run in ours))
+            limit = self.database.limits.get(workload, 0) if program == GO else 0
             cells = [self.name, workload, str(clients), program, with_range(client_us, 1)]
-            cells += ["" if program == OURS else with_range(of_client), f"{budget:g}" if budget else ""]
+            cells += ["" if program == OURS else with_range(of_client), f"{limit:g}" if limit else ""]
             cells.append("" if program == FLOOR else f"{median(server_us):.1f}")
             cells.append("" if program in (OURS, FLOOR) else with_range(of_server))
             print(f"| {' | '.join(cells)} | {median(run.rate for run in runs):,.0f} |", flush=True)
-            if median(of_client) < budget:
+            if median(of_client) < limit:
                 self.missed.append(f"{case}: the client")
             if program == GO and median(of_server) < 1 / SERVER_LIMIT and (self.name, workload) != ("etcd", "A"):
                 self.missed.append(f"{case}: the server")

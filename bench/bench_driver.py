@@ -47,7 +47,7 @@ from typing import NamedTuple
 from awake import processors_awake
 from contestants import PHASES, Result, bare_tcp, build_echo, go_ycsb, ycsbpy
 from harness import machine
-from rounds import times_less, with_range
+from rounds import ratios, with_range
 
 from ycsbpy.minicluster import NullCluster
 
@@ -234,8 +234,8 @@ def middle(results: list[Result], figure: str) -> float:
 
 
 def saving(runs: dict[str, list[Result]], other: str) -> list[float]:
-    """How many times less CPU the native driver has needed than another contestant, in each round."""
-    return times_less((run.cpu_us for run in runs[NATIVE]), (run.cpu_us for run in runs[other]))
+    """Another contestant's CPU time divided by the native driver's, for each round."""
+    return ratios((run.cpu_us for run in runs[other]), (run.cpu_us for run in runs[NATIVE]))
 
 
 def names(results: Results) -> list[str]:

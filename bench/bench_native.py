@@ -6,7 +6,7 @@
 
 Each measurement is a new process: ``ycsbpy load`` or ``run`` with a driver, or go-ycsb with its best settings and as
 many rows, counted as ``contestants.py`` says. The contestants take turns within a round, and the tables show the median
-of the rounds. The last column says how many times less CPU the native driver has needed in the same round.
+of the rounds. The last column is each program's CPU time divided by the native driver's in the same round.
 
 On the mini-cluster, the client and the servers share the machine. So the operations per second mainly depend on the
 servers, and on the CPU time that the client leaves them. The CPU time per operation is that of the client only.
@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 
 from contestants import PHASES, Result, go_ycsb, ycsbpy
 from harness import machine
-from rounds import times_less, with_range
+from rounds import ratios, with_range
 
 from ycsbpy.minicluster import MiniCluster
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 TABLE = "benchnative"
-HEAD = """| driver | ops/s | client CPU us/op | p50 us | p99 us | native: times less CPU |
+HEAD = """| driver | ops/s | client CPU us/op | p50 us | p99 us | CPU ÷ native's |
 |---|--:|--:|--:|--:|--:|"""
 DRIVERS = ("native", "tikv-client", "python")
 
@@ -106,7 +106,7 @@ def show(results: dict[str, list[Result]]) -> None:
         rate = statistics.median(run.rate for run in runs)
         p50 = statistics.median(run.p50_us for run in runs)
         p99 = statistics.median(run.p99_us for run in runs)
-        saving = with_range(times_less(native_us, cpu_us), 1) if native_us and name != "native" else ""
+        saving = with_range(ratios(cpu_us, native_us), 1) if native_us and name != "native" else ""
         print(f"| {name:11} | {rate:,.0f} | {with_range(cpu_us, 1)} | {p50:,.0f} | {p99:,.0f} | {saving} |", flush=True)
 
 

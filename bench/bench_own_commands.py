@@ -24,7 +24,7 @@ from contestants import Result, without_start, ycsbpy
 from database_tools import DATABASES, Database
 from harness import machine
 from own_commands import KEYS, SCRIPT
-from rounds import with_range
+from rounds import ratios, with_range
 
 SCENARIO = str(Path(__file__).resolve().with_name("own_commands.py"))
 CLIENTS = 32
@@ -73,7 +73,7 @@ def main() -> int:
     if shutil.which(ORIGINAL) is None:
         raise SystemExit(f"{ORIGINAL} is not in PATH")
     print(*machine(), "", sep="\n")
-    print("| Operation | Program | Client, µs | Times less CPU | Server, µs |\n| --- | --- | --: | --: | --: |")
+    print("| Operation | Program | Client, µs | ÷ redis-benchmark's | Server, µs |\n| --- | --- | --: | --: | --: |")
     is_within_limit, meter = True, DATABASES["redis"]
     with meter.kind() as server:
         database = meter(server)
@@ -84,13 +84,12 @@ def main() -> int:
                 for program, rounds in results.items():
                     rounds.append(measure(program, case, database, options.operations))
             for program, rounds in results.items():
-                pairs = zip(rounds, results[ORIGINAL], strict=True)
-                savings = [original.cpu_us / result.cpu_us for result, original in pairs]
+                of_original = ratios((run.cpu_us for run in rounds), (run.cpu_us for run in results[ORIGINAL]))
                 client_us = median(result.cpu_us for result in rounds)
                 server_us = median(result.server_us for result in rounds)
-                figures = f"{client_us:.1f} | {with_range(savings)} | {server_us:.1f}"
+                figures = f"{client_us:.1f} | {with_range(of_original)} | {server_us:.1f}"
                 print(f"| {case.operation} | {program} | {figures} |", flush=True)
-                if program == SHARED and case.pipeline == 1 and median(savings) < 1:
+                if program == SHARED and case.pipeline == 1 and median(of_original) > 1:
                     is_within_limit = False
     return 0 if is_within_limit else 1
 

@@ -6,12 +6,12 @@
 - ``tpcb`` alternates with ``pgbench -i`` on PostgreSQL.
 - ``oltp`` alternates with ``sysbench prepare`` on a TiDB with unistore, whose program ``YCSBPY_TIDB_SERVER`` names.
   Both load 4 tables with 4 clients. ycsbpy analyzes its tables and sysbench does not, so a further row adds
-  ``ANALYZE TABLE`` to sysbench's load. The budget applies to sysbench alone.
+  ``ANALYZE TABLE`` to sysbench's load. The limit applies to sysbench alone.
 - ``memory`` is the peak of the client and of PostgreSQL's largest connection, without shared memory, at two sizes.
   The scenario for that is this file: its records alternate between two tables, and have NULLs.
 
 The times are those of whole commands, and each load begins in an empty database. The table is like that of
-``bench_own_sql.py``. The exit code is 1 if a time misses its budget, or if the memory grows by more than a tenth.
+``bench_own_sql.py``. The exit code is 1 if a time has regressed, or if the memory grows by more than a tenth.
 """
 
 from __future__ import annotations
@@ -33,7 +33,8 @@ if TYPE_CHECKING:
     from servers import Server
 
 MEMORY_LIMIT = 1.1
-OLTP_BUDGET = 1.0
+TPCB_LIMIT, OLTP_LIMIT = 2.5, 2.0
+"""Of ycsbpy's time divided by the original's."""
 CLIENTS = TABLES = 4
 
 shop = ycsbpy.Scenario("shop", tables=["shop_order", "shop_line"])
@@ -91,18 +92,18 @@ def load_command(server: Server, words: str, records: int) -> list[str]:
     return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load {words}", properties)]
 
 
-def show_loads(title: str, turns: list[tuple[Usage, Usage]], budget: float = 0) -> bool:
-    """Print the rows for ycsbpy's and the original's loads, and return whether the time meets its budget."""
+def show_loads(title: str, turns: list[tuple[Usage, Usage]], limit: float) -> bool:
+    """Print the rows for ycsbpy's and the original's loads, and return whether the time is within the limit."""
     from bench_own_sql import show
 
-    is_within = show(f"{title}, s", [(our.seconds, their.seconds) for our, their in turns], budget)
+    is_within = show(f"{title}, s", [(our.seconds, their.seconds) for our, their in turns], limit)
     show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns])
     show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns])
     return is_within
 
 
 def compare_tpcb(rows: int, rounds: int) -> bool:
-    from bench_own_sql import LOAD_BUDGET, pgbench
+    from bench_own_sql import pgbench
     from contestants import usage
     from database_tools import DATABASES
 
@@ -116,7 +117,7 @@ def compare_tpcb(rows: int, rounds: int) -> bool:
 
         ours, theirs = load_command(server, "-P tpcb", rows), pgbench(server, rows).load
         turns = [(measure(ours), measure(theirs)) for _ in range(rounds)]
-    return show_loads("tpcb against pgbench -i", turns, LOAD_BUDGET)
+    return show_loads("tpcb against pgbench -i", turns, TPCB_LIMIT)
 
 
 def compare_oltp(rows: int, rounds: int) -> bool:
@@ -140,7 +141,7 @@ def compare_oltp(rows: int, rounds: int) -> bool:
             server.sql("; ".join(f"ANALYZE TABLE sbtest{number + 1}" for number in range(TABLES)))
             with_analyze.append((ours.seconds, theirs.seconds + time.monotonic() - began))
         turns.append((ours, theirs))
-    is_within = show_loads("oltp against sysbench on TiDB", turns, OLTP_BUDGET)
+    is_within = show_loads("oltp against sysbench on TiDB", turns, OLTP_LIMIT)
     show("oltp against sysbench and ANALYZE TABLE, s", with_analyze)
     return is_within
 

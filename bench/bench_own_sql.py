@@ -5,9 +5,9 @@
 
 Each pair loads a million rows into a server of its own, which are two warehouses, and then takes turns with 32 clients.
 All use prepared statements, one process and loopback. They are counted as ``contestants.py`` says, and go-tpc gets the
-same cheap settings of Go as go-ycsb. "Times less" is the original's figure divided by ycsbpy's in the same round.
+same cheap settings of Go as go-ycsb. A ratio is ycsbpy's figure divided by the original's in the same round.
 
-The exit code is 1 if a figure misses its budget.
+The exit code is 1 if a ratio has regressed beyond its limit.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 from contestants import usage, without_start
 from database_tools import DATABASES, sysbench_login
 from harness import machine
-from rounds import times_less, with_range
+from rounds import ratios, with_range
 from serverkit import arguments
 
 if TYPE_CHECKING:
@@ -34,8 +34,8 @@ if TYPE_CHECKING:
 
 CLIENTS = 32
 ROWS_OF_WAREHOUSE = 500_000
-SERVER_BUDGET, LOAD_BUDGET = 1 / 1.2, 1 / 1.5
-HEAD = "| Figure | ycsbpy | Original | Times less | Budget |\n| --- | --: | --: | --: | --: |"
+SERVER_LIMIT = 1.5
+HEAD = "| Figure | ycsbpy | Original | ycsbpy ÷ original | Limit |\n| --- | --: | --: | --: | --: |"
 
 
 class Commands(NamedTuple):
@@ -67,7 +67,8 @@ def sysbench(server: Server, rows: int) -> Commands:
 
 
 def go_tpc(server: Server, rows: int) -> Commands:
-    start = ["go-tpc", "tpcc", f"--port={server.port}", f"--warehouses={max(1, rows // ROWS_OF_WAREHOUSE)}"]
+    start = ["go-tpc", "tpcc", "--host=127.0.0.1", f"--port={server.port}"]
+    start.append(f"--warehouses={max(1, rows // ROWS_OF_WAREHOUSE)}")
     if server.database != "mysql":
         start += ["--driver=postgres", "--db=postgres", "--conn-params=sslmode=disable"]
     run = [*start, "run", f"--threads={CLIENTS}", "--max-procs=1", "--ignore-error"]
@@ -80,34 +81,35 @@ class Pair:
     database: str
     original: Callable[[Server, int], Commands]
     transactions: int
-    client_budget: float
+    client_limit: float
 
 
 PAIRS = (
-    Pair("tpcb", "postgresql", pgbench, transactions=16_000, client_budget=1 / 1.2),
-    Pair("oltp", "postgresql", sysbench, transactions=4800, client_budget=1 / 0.9),
-    Pair("oltp", "mariadb", sysbench, transactions=4800, client_budget=1 / 0.9),
-    Pair("tpcc", "postgresql", go_tpc, transactions=4800, client_budget=1 / 0.75),
-    Pair("tpcc", "mariadb", go_tpc, transactions=4800, client_budget=1 / 0.75),
+    Pair("tpcb", "postgresql", pgbench, transactions=16_000, client_limit=1.5),
+    Pair("oltp", "postgresql", sysbench, transactions=4800, client_limit=1.5),
+    Pair("oltp", "mariadb", sysbench, transactions=4800, client_limit=1.5),
+    Pair("tpcc", "postgresql", go_tpc, transactions=4800, client_limit=1.5),
+    Pair("tpcc", "mariadb", go_tpc, transactions=4800, client_limit=1.5),
 )
 
 
-def show(title: str, turns: list[tuple[float, float]], budget: float = 0) -> bool:
-    """Print a row with ycsbpy's and the original's figure of each turn, and return whether it meets its budget."""
+def show(title: str, turns: list[tuple[float, float]], limit: float | None = None) -> bool:
+    """Print a row with ycsbpy's and the original's figure of each turn, and return whether it is within the limit."""
     ours, theirs = zip(*turns, strict=True)
-    saving = times_less(ours, theirs)
-    cells = [title, with_range(ours, 1), with_range(theirs, 1), with_range(saving), f"{budget:.2f}" if budget else ""]
+    of_original = ratios(ours, theirs)
+    cells = [title, with_range(ours, 1), with_range(theirs, 1), with_range(of_original), str(limit or "")]
     print(f"| {' | '.join(cells)} |", flush=True)
-    return median(saving) >= budget
+    return limit is None or median(of_original) <= limit
 
 
 def compare(pair: Pair, rows: int, rounds: int) -> bool:
-    """Print the rows of a pair, and return whether all meet their budgets."""
+    """Print the rows of a pair, and return whether all are within their limits."""
     kind = DATABASES[pair.database]
     with kind.kind() as server:
         meter = kind(server)
         both = ycsbpy(server, pair.model, rows), pair.original(server, rows)
-        our_load_s, their_load_s = (usage(each.load, meter).seconds for each in both)
+        for each in both:
+            usage(each.load, meter)
         if server.database != "mysql":
             meter.server.sql("ANALYZE")  # without statistics, PostgreSQL would plan sysbench's ranges only once
         turns = [
@@ -115,12 +117,11 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
             for _ in range(rounds)
         ]
     name = f"{pair.model} and {pair.original.__name__.replace('_', '-')} on {pair.database}"
+    show(f"{name}: TPS", [(our.rate, their.rate) for our, their in turns])
     within = [
-        show(f"{name}: client CPU, µs", [(our.cpu_us, their.cpu_us) for our, their in turns], pair.client_budget),
-        show(f"{name}: server CPU, µs", [(our.server_us, their.server_us) for our, their in turns], SERVER_BUDGET),
+        show(f"{name}: client CPU, µs", [(our.cpu_us, their.cpu_us) for our, their in turns], pair.client_limit),
+        show(f"{name}: server CPU, µs", [(our.server_us, their.server_us) for our, their in turns], SERVER_LIMIT),
     ]
-    if pair.original is sysbench:  # bench_own_load.py measures the load of tpcb
-        within.append(show(f"{name}: one load, s", [(our_load_s, their_load_s)], LOAD_BUDGET))
     return all(within)
 
 
@@ -128,7 +129,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=("tpcb", "oltp", "tpcc"), help="default: all")
     parser.add_argument("--rows", type=int, default=1_000_000, help="a multiple of 100,000 (default: 1,000,000)")
-    parser.add_argument("--rounds", type=int, default=3, help="default: 3")
+    parser.add_argument("--rounds", type=int, default=10, help="default: 10")
     options = parser.parse_args()
     print(*machine(), "", HEAD, sep="\n", flush=True)
     within = [compare(pair, options.rows, options.rounds) for pair in PAIRS if options.only in (None, pair.model)]

@@ -27,7 +27,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 from contestants import Result, ServerMeter, usage, without_start
 from database_tools import DATABASES, sysbench_login
 from harness import machine
-from rounds import with_range
+from rounds import ratios, with_range
 from serverkit import arguments
 from tidb_cluster import SingleTiDB
 
@@ -89,9 +89,8 @@ def compare(name: str, options: argparse.Namespace) -> bool:
             order.reverse()
     throughput, cpu = {}, {}
     for program, rounds in results.items():
-        pairs = list(zip(rounds, results["sysbench"], strict=True))
-        throughput[program] = [one.rate / peer.rate for one, peer in pairs]
-        cpu[program] = [one.cpu_us / peer.cpu_us for one, peer in pairs]
+        throughput[program] = ratios((one.rate for one in rounds), (peer.rate for peer in results["sysbench"]))
+        cpu[program] = ratios((one.cpu_us for one in rounds), (peer.cpu_us for peer in results["sysbench"]))
         cells = [name, program, with_range([one.rate for one in rounds], 0), with_range(throughput[program])]
         cells += [with_range([one.cpu_us for one in rounds], 1), with_range(cpu[program])]
         print(f"| {' | '.join(cells)} |", flush=True)

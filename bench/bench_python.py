@@ -6,7 +6,7 @@
 Each measurement is a new process with 64 clients on null stores. The cases take turns, and the table shows the medians.
 ``contestants.py`` says how they are counted. The floor is a coroutine that does nothing but wait for a future.
 
-The exit code is 1 if a case misses its budget against go-ycsb's read, or if a run that is ten times as long needs 5 MiB
+The exit code is 1 if a case has regressed against go-ycsb's read, or if a run that is ten times as long needs 5 MiB
 more.
 """
 
@@ -26,14 +26,13 @@ import uvloop
 from bar_chart import bar_chart
 from contestants import go_ycsb, ycsbpy
 from harness import machine
-from rounds import times_less, with_range
+from rounds import ratios, with_range
 
 from ycsbpy.minicluster import NullCluster
 
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
-DRAWN_BUDGET, GET_BUDGET, TRANSACTION_BUDGET = 16, 5, 1.67
-"""Times less CPU than go-ycsb's read. The budgets of scenarios only guard against a loss, because their coroutines
-cannot cost much less."""
+DRAWN_LIMIT, GET_LIMIT, TRANSACTION_LIMIT = 16, 5, 1.67
+"""The lowest ratios of the CPU time of go-ycsb's read to that of a case."""
 GROWTH_MIB = 5
 GO_YCSB = "go-ycsb: read"
 
@@ -43,17 +42,17 @@ class Case(NamedTuple):
     file: str
     properties: dict[str, object]
     operations: int
-    budget: float = 0
+    limit: float = 0
     """0 if the case has none."""
 
 
 CASES = [
     Case("built-in workload: read", "workloadc", {}, 1_500_000),
-    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, GET_BUDGET),
+    Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, GET_LIMIT),
     Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 400_000),
-    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, DRAWN_BUDGET),
+    Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, DRAWN_LIMIT),
     Case("Workload class: insert", "workloadc", {"workload": "python_workloads:Inserts"}, 400_000),
-    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, TRANSACTION_BUDGET),
+    Case("transaction: read 2 keys, write 3", SCENARIO, {"weight.change": 1}, 100_000, TRANSACTION_LIMIT),
     Case("the same, pessimistic", SCENARIO, {"weight.change": 1, "tikv.pessimistic": "true"}, 100_000),
 ]
 
@@ -112,13 +111,13 @@ def main() -> int:
             if options.memory
         ]
     print(*machine(), f"{options.rounds} rounds", "", sep="\n")
-    print("| case | CPU us each | times less than go-ycsb's read | budget |\n| --- | --: | --: | --: |")
+    print("| case | CPU us each | go-ycsb's read ÷ this | limit |\n| --- | --: | --: | --: |")
     missed = []
     rows = [*zip(CASES, runs, strict=True), *[(Case(GO_YCSB, "", {}, 0), theirs)] * bool(theirs)]
     for case, times in rows:
-        saving = times_less(times, theirs) if theirs and case.label != GO_YCSB else []
-        print(f"| {case.label} | {with_range(times)} | {with_range(saving) if saving else ''} | {case.budget or ''} |")
-        if saving and statistics.median(saving) < case.budget:
+        saving = ratios(theirs, times) if theirs and case.label != GO_YCSB else []
+        print(f"| {case.label} | {with_range(times)} | {with_range(saving) if saving else ''} | {case.limit or ''} |")
+        if saving and statistics.median(saving) < case.limit:
             missed.append(case.label)
     print(f"\nfloor: {with_range(floors)} us")
     if options.chart:

@@ -51,8 +51,8 @@ class Database(ServerMeter):
     """A running server. With ``is_loading``, each command begins without the table ``LOADED``."""
 
     kind: ClassVar[type[Server]]
-    budgets: ClassVar[dict[str, float]]
-    """For each workload, how many times less CPU than go-ycsb the client should need."""
+    limits: ClassVar[dict[str, float]]
+    """For each workload, the lowest ratio of go-ycsb's client CPU time to ycsbpy's that is no regression."""
     tool: ClassVar[str] = ""
 
     def __init__(self, server: Any) -> None:
@@ -103,7 +103,7 @@ class _RoomyPostgreSQL(PostgreSQL):
 
 class _MariaDB(Database):
     kind: ClassVar[type[Server]] = _RoomyMariaDB
-    budgets: ClassVar = {"C": 1.82, "A": 2}
+    limits: ClassVar = {"C": 1.82, "A": 2}
     tool = "sysbench"
 
     def read_command(self, clients: int, count: int) -> list[object]:
@@ -128,7 +128,7 @@ class _TiDB(_MariaDB):
 
 class _PostgreSQL(_MariaDB):
     kind = _RoomyPostgreSQL
-    budgets: ClassVar = {"C": 2.5, "A": 2.5}
+    limits: ClassVar = {"C": 2.5, "A": 2.5}
     tool = "pgbench"
 
     def read_command(self, clients: int, count: int) -> list[object]:
@@ -140,7 +140,7 @@ class _PostgreSQL(_MariaDB):
 
 class _Redis(Database):
     kind = Redis
-    budgets: ClassVar = {"C": 2, "A": 2}
+    limits: ClassVar = {"C": 2, "A": 2}
     tool = "redis-benchmark"
 
     def __init__(self, server: Any) -> None:
@@ -160,7 +160,7 @@ class _Redis(Database):
 class _SharedRedis(_Redis):
     """go-ycsb cannot share a connection, and keeps one for each client."""
 
-    budgets: ClassVar = {"C": 12, "A": 12}
+    limits: ClassVar = {"C": 12, "A": 12}
 
     def connections(self, clients: int) -> int:
         return 1
@@ -168,7 +168,7 @@ class _SharedRedis(_Redis):
 
 class _Etcd(Database):
     kind = Etcd
-    budgets: ClassVar = {"C": 5, "A": 2}
+    limits: ClassVar = {"C": 5, "A": 2}
 
     def connections(self, clients: int) -> int:
         return 1
@@ -180,7 +180,7 @@ class _Etcd(Database):
 
 class _MongoDB(Database):
     kind = MongoDB
-    budgets: ClassVar = {"C": 4, "A": 4}
+    limits: ClassVar = {"C": 4, "A": 4}
 
     def properties(self, clients: int) -> dict[str, object]:
         return {**super().properties(clients), "mongodb.url": f"mongodb://{self.server.address}/ycsb?w=1"}

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["times_less", "with_range"]
+__all__ = ["ratios", "with_range"]
 
 
-def times_less(ours: Iterable[float], theirs: Iterable[float]) -> list[float]:
-    """How many times less ycsbpy has needed than its rival, in each round. Below 1, ycsbpy has needed more."""
-    return [their / our for our, their in zip(ours, theirs, strict=True)]
+def ratios(figures: Iterable[float], references: Iterable[float]) -> list[float]:
+    """One program's figure divided by another program's, for each round."""
+    return [figure / reference for figure, reference in zip(figures, references, strict=True)]
 
 
 def with_range(rounds: Sequence[float], decimals: int = 2) -> str:
