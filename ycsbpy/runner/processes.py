@@ -69,15 +69,19 @@ def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
         return _advice_for_shards(plan.shard.count)
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"
-    if most_processes() == 1:
-        return "use a machine with more cores, and --workers auto"
     if processes_beside_server(driver) == 1:
-        return "use a machine that the server does not share, or more processes with --workers N"
+        return _advice_without_free_cores()
     if plan.clients == 1:
         return f"use more processes with --workers auto, which needs at least --threads {2 * _CLIENTS_EACH}"
     if driver.keeps_data and useful_processes(plan, driver) > 1:
         return "use more processes with --workers auto"
     return "use more processes with --workers N (--workers auto would take only one here)"
+
+
+def _advice_without_free_cores() -> str:
+    if most_processes() == 1:
+        return "use a machine with more cores, and --workers auto"
+    return "use a machine that the server does not share, or more processes with --workers N"
 
 
 def _advice_for_shards(count: int) -> str:
