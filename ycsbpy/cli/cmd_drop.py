@@ -26,6 +26,7 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
 
     \b
     ycsbpy drop --pd 10.0.1.5:2379
+    ycsbpy drop postgres://bench@db1/test -P oltp
     ycsbpy drop --table accounts -p tikv.type=txn --yes
     """
     from ycsbpy.commands import drop as dropping

@@ -76,7 +76,8 @@ TIKV_PROPERTIES = (
         "txn.retries",
         Kind.INT,
         "0",
-        "Maximum number of retries of a transaction after a write conflict. Only for tikv.type=txn.",
+        "Maximum number of retries of a transaction after a write conflict, a deadlock or a serialization failure. "
+        "In scenarios, the default is 100 on every database. YCSB's workloads have it only with tikv.type=txn.",
         _TIKV,
         minimum=0,
         maximum=1_000_000,
