@@ -483,4 +483,4 @@ async def data_are_consistent(db: Db, warehouses: int, customers: int) -> str:
         if wrong:
             broken.append(f"condition {number} fails for {wrong:,} rows")
     assert not broken, ", ".join(broken)
-    return f"all {len(CONDITIONS)} conditions of the definition"
+    return f"all {len(CONDITIONS)} consistency conditions"

@@ -234,7 +234,7 @@ def test_only_a_rate_that_was_held_is_said_to_meet_the_objectives() -> None:
     assert "About" not in answer(found.capacity)[0]
     sentence, interval = answer(replace(found.capacity, held=False))
     assert re.fullmatch("About [0-9.]+ operations per second may meet p99 < 100ms.", sentence)
-    assert "95 % sure" in interval
+    assert "95 % interval" in interval
 
 
 def test_the_latencies_are_those_of_the_objective_that_limits_the_rate() -> None:

@@ -119,7 +119,7 @@ def test_verdicts_say_by_how_much_an_objective_is_missed() -> None:
         "UPDATE.p99 < 5ms": (True, "UPDATE.p99 was 2.0 ms, within the limit of 5ms"),
         "p99.9 < 500us": (False, "p99.9 was 10 ms, 20 times the limit of 500us"),
         "errors < 0.1%": (False, "errors were 0.5%, above the limit of 0.1%"),
-        "rate >= 500": (False, "rate was 461 ops/s, 7.9% below the limit of 500"),
+        "rate >= 500": (False, "throughput was 461 ops/s, 7.9% below the limit of 500"),
     }
 
 
@@ -132,8 +132,8 @@ def test_an_objective_that_cannot_be_judged_is_missed() -> None:
 def test_with_a_target_latencies_include_waiting() -> None:
     verdicts = _run("READ.p50 < 5ms", "rate >= 99%", target=1000)
     assert not verdicts["READ.p50 < 5ms"][0]
-    assert _run("rate >= 400") == {"rate >= 400": (True, "rate was 461 ops/s, above the limit of 400")}
-    assert verdicts["rate >= 99%"] == (False, "rate was 46.1% of the target, below the limit of 99%")
+    assert _run("rate >= 400") == {"rate >= 400": (True, "throughput was 461 ops/s, above the limit of 400")}
+    assert verdicts["rate >= 99%"] == (False, "throughput was 46.1% of the target, below the limit of 99%")
 
 
 def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:

@@ -44,7 +44,7 @@ def saving_first() -> Iterator[None]:
     def first(_number: int, _frame: object) -> None:
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, signal.default_int_handler)
-        click.echo("saving the report (repeat to end without it) …", err=True)
+        click.echo("saving the report (interrupt again to exit without it) …", err=True)
 
     with _handling({signal.SIGINT: first, signal.SIGTERM: first, signal.SIGHUP: signal.SIG_IGN}):
         yield

@@ -125,10 +125,10 @@ def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, say: S
         stop.request()
         with suppress(OSError):  # the terminal may be gone
             if again:
-                last_resort = " (repeat to end without a report)" if stop.last_resort else ""
+                last_resort = " (interrupt again to exit without a report)" if stop.last_resort else ""
                 say(f"giving up the operations in flight{last_resort} …")
             else:
-                say("stopping; waiting for the operations in flight (repeat to give them up) …")
+                say("stopping; waiting for the operations in flight (interrupt again to abandon them) …")
 
     previous = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
     if previous[signal.SIGHUP] is signal.SIG_IGN:

@@ -239,9 +239,11 @@ class Objective:
         if self.figure == "errors":
             text = f"{self.name} were {self._percent(value)}"
         elif self.of_target:
-            text = f"rate was {self._percent(value)} of the target"
+            text = f"throughput was {self._percent(value)} of the target"
+        elif self.figure == "rate":
+            text = f"throughput was {value:,.0f} ops/s"
         else:
-            text = f"{self.name} was {f'{value:,.0f} ops/s' if self.figure == 'rate' else duration(value)}"
+            text = f"{self.name} was {duration(value)}"
         if met:
             return f"{text}, {'above' if self.figure == 'rate' else 'within'} {limit}"
         if not self.limit or self.figure == "errors" or self.of_target:

@@ -64,7 +64,7 @@ def answer(capacity: Capacity) -> list[str]:
     if capacity.stalls:
         return [sentence, f"Measured with {clients}."]
     between = f"between {rounded_rate(capacity.low)} and {rounded_rate(capacity.high)}"
-    certainty = " (95 % sure)" if is_estimate else ""
+    certainty = " (95 % interval)" if is_estimate else ""
     return [sentence, f"The limit is {between}{certainty}; {clients}."]
 
 

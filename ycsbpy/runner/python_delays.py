@@ -202,7 +202,7 @@ def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --wor
         1 - load.waiting
     ):
         return None
-    state = f"was busy for {min(1, load.cpu + load.waiting):.0%} of the time"
+    state = f"ran or waited for a core for {min(1, load.cpu + load.waiting):.0%} of the time"
     if load.waiting >= load.cpu:
         state = f"ran for {load.cpu:.0%} of the time, lacked a core for {load.waiting:.0%},"
         advice = "stop other programs, or give the client a machine of its own"

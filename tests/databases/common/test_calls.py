@@ -152,7 +152,7 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
     problems = reported(main())
     servers = ", ".join(sorted({f"server {number % 2}" for number in lost}))
     assert problems["Connections lost"].startswith(f"{len(lost)} to {servers} broke")
-    assert problems["Connections lost"].endswith("none was made again")
+    assert problems["Connections lost"].endswith("none was reopened")
     assert problems.get("Server left out", "").startswith("server 1: ") == is_left_out
 
 

@@ -145,7 +145,7 @@ def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_pa
         output = run.stdout.read()
     problems = {problem.title: problem.text for problem in read_document(str(path)).headlines}
     assert server.database in problems["Connections lost"]
-    assert "made again" not in problems["Gave up"]
+    assert "reopened" not in problems["Gave up"]
     assert "close() did not return" not in output
 
 
@@ -173,7 +173,7 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
             pass
         wait_for_more(run, 100)  # reports from before the fault may still be in the pipe
         problems = problems_after_interrupt(run, path)
-    assert re.search(r"\d (was|were) made again", problems["Connections lost"])
+    assert re.search(r"\d (was|were) reopened", problems["Connections lost"])
     assert server.database in problems["Connections lost"]
 
 

@@ -192,7 +192,7 @@ def test_a_lost_connection_is_counted_and_made_again(server):
 
     summary = run(server, scenario, operationcount=3)
     assert (summary.accounting.ok, summary.accounting.failed) == (2, 1)
-    assert any("1 was made again" in problem.text for problem in summary.problems)
+    assert any("1 was reopened" in problem.text for problem in summary.problems)
 
 
 @on_one
