@@ -201,8 +201,9 @@ class SweepResult:
         if settings := different_settings([each.server for _, each in facts]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
             yield make_problem(Kind.UNEQUAL_SERVERS, f"they differ in {listed}")
-        if paths := different_paths((row.name, facts_of(point).path) for row in self.rows for point in row.points):
-            yield make_problem(Kind.DIFFERENT_PATHS, paths)
+        for rivals in by_test([row for row in self.rows if row.figures]):  # different tests are never compared
+            if paths := different_paths((row.name, facts_of(point).path) for row in rivals for point in row.points):
+                yield make_problem(Kind.DIFFERENT_PATHS, paths)
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database", SERVER])):
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
