@@ -34,9 +34,9 @@ def result(*points):
 
 def test_the_best_variant_must_beat_all_others() -> None:
     few, more, most = point(100, threadcount="8"), point(150, threadcount="32"), point(153, threadcount="128")
-    assert result(few, more).verdicts == ["Best rate: threadcount=32 (+50% against threadcount=8)"]
+    assert result(few, more).verdicts == ["Best throughput: threadcount=32 (+50% against threadcount=8)"]
     close = result(most, few, more)
-    assert close.verdicts == ["Best rate: too close to call (threadcount=128, threadcount=32)"]
+    assert close.verdicts == ["Best throughput: too close to call (threadcount=128, threadcount=32)"]
     assert [row[0] for row in close.table()] == ["threadcount", "8", "32", "128"]
     missed = result(few, more, replace(most, failure=Problem("Objective missed", "p99", 5)))
     assert ([each.name for each in missed.best], missed.exit_code) == (["threadcount=32"], 5)
@@ -45,8 +45,8 @@ def test_the_best_variant_must_beat_all_others() -> None:
 def test_each_workload_has_its_best_variant() -> None:
     runs = [point(rate, workload=name, threadcount=str(rate)) for name in ("b", "workloadc") for rate in (100, 150)]
     assert [line.partition(":")[0] for line in result(*runs).verdicts] == [
-        "Best rate for workload b",
-        "Best rate for workloadc",
+        "Best throughput for workload b",
+        "Best throughput for workloadc",
     ]
 
 
@@ -131,17 +131,17 @@ LIMITS = [
 def test_no_variant_wins_against_one_that_the_client_has_limited(limit) -> None:
     both = swept(measured(0.1, value=8, **limit), measured(1, value=32, **limit))
     assert both.best == []
-    assert both.verdicts == ["No best rate: the client limited all variants, so each rate is a lower bound"]
+    assert both.verdicts == ["No best throughput: the client limited all variants, so each throughput is a lower bound"]
     assert [(row[3], row[-1]) for row in both.table()[1:]] == [("or more", "This client")] * 2
     assert f">{both.verdicts[0]}</h1>" in sweep_report(both)
 
     loser = swept(measured(0.1, value=8, **limit), measured(1, value=32))
     assert loser.best == []
-    assert loser.verdicts[0].endswith("1 of 2 variants, whose rate is a lower bound (threadcount=8)")
+    assert loser.verdicts[0].endswith("1 of 2 variants, whose throughput is a lower bound (threadcount=8)")
 
     winner = swept(measured(0.1, value=8), measured(1, value=32, **limit))
     assert [each.name for each in winner.best] == ["threadcount=32"]
-    assert "threadcount=32; the client limited it, so its rate is a lower bound" in winner.verdicts[0]
+    assert "threadcount=32; the client limited it, so its throughput is a lower bound" in winner.verdicts[0]
 
 
 def test_a_comparison_names_a_run_that_the_client_has_limited() -> None:
@@ -179,6 +179,12 @@ def test_an_interval_says_that_it_rests_on_an_assumption(runs, said) -> None:
 def test_a_best_value_at_an_end_is_said(values, note) -> None:
     runs = [point(rate, size=value) for rate, value in zip((100, 200, 400), values, strict=True)]
     assert [text.partition(" value")[0] for text in result(*runs * 3).notes] == ([note] if note else [])
+
+
+def test_different_tests_may_take_different_paths() -> None:
+    native = measured(1, "readproportion", 1, engine="native")
+    python = measured(1, "readproportion", 0, engine="python")
+    assert "different_paths" not in [problem.kind for problem in swept(native, python).problems]
 
 
 def test_different_paths_are_named() -> None:
@@ -271,11 +277,11 @@ def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
 
 def test_the_terminal_names_servers_as_the_page_does() -> None:
     found = swept(on_server(1, "postgres://a/x", "PostgreSQL 15", None), on_server(3, "redis://b", "Redis 8", None))
-    assert "Best rate: Redis 8" in str(found)
+    assert "Best throughput: Redis 8" in str(found)
     assert "://" not in str(found)
     assert "postgres://a/x" in found.to_csv()
     alike = swept(on_server(1, "redis://a", "Redis 8", None), on_server(3, "redis://b", "Redis 8", None))
-    assert "Best rate: b (" in str(alike)
+    assert "Best throughput: b (" in str(alike)
 
 
 def test_servers_that_are_alike_are_not_named() -> None:

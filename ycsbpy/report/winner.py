@@ -34,7 +34,8 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
     measured = [variant for variant in variants if variant.points and not variant.failures]
     contests = by_test(measured)
     if len(contests) == len(measured) > 1:
-        yield Decision(None, f"No best {deciding_figure(measured)}: the variants are different tests or data sizes")
+        title = _title(deciding_figure(measured))
+        yield Decision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing([variant.values for variant in measured])
     contests = [rivals for rivals in contests if len(rivals) > 1]
     for rivals in contests:
@@ -61,7 +62,8 @@ def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, 
     def name(variant: Variant) -> str:
         return name_of({name: value for name, value in variant.values.items() if name not in test})
 
-    figure = subject = deciding_figure(rivals)
+    figure = deciding_figure(rivals)
+    title = subject = _title(figure)
     if test:
         subject += " for " + name_of(test).replace("workload=workload", "workload").replace("workload=", "workload ")
     by_rate = figure == RATE
@@ -75,8 +77,8 @@ def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, 
     if limited_by_client(others):  # any of them could be ahead with a faster client
         limited = limited_by_client(rivals)
         if len(limited) == len(rivals):
-            return Decision(None, f"No best {subject}: the client limited all variants, so each {figure} is {bound}")
-        text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {figure} is {bound}"
+            return Decision(None, f"No best {subject}: the client limited all variants, so each {title} is {bound}")
+        text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
         return Decision(None, f"No best {subject}: {text} ({some_of(map(name, limited))})")
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(figure))]:
         text = f"a search that ends below the database's limit gives {bound}"
@@ -89,11 +91,15 @@ def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, 
     if _syncs(first) == {False} and any(True in _syncs(each) for each in others):
         best += ", which does not wait for syncs"
     if limited_by_client([first]):
-        best += f"; the client limited it, so its {figure} is {bound}"
+        best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
         return Decision(None, f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})")
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
     return Decision(first, text, tuple(_notes_on_extremes(first, rivals)))
+
+
+def _title(figure: str) -> str:
+    return "throughput" if figure == RATE else figure
 
 
 def _syncs(variant: Variant) -> set[bool | None]:
