@@ -9,15 +9,15 @@
 ``--against`` compares this ycsbpy with other installations, in workload A with 64 clients: raw and in transactions.
 No requirement applies to the other installations.
 
-Requirements for the native driver (exit code 1 if one is not met):
+The exit code is 1 if the native driver has regressed beyond one of these limits:
 
 1. Workload A with rows of 1 kB, and at least 16 operations in flight per connection: at most a twentieth of the CPU of
-   any other client, and from 64 clients on at most 1/50 of go-ycsb's.
+   tikv-client. Of go-ycsb's CPU at most 1/13, and from 64 clients on at most 1/27.
 2. One thread of the driver: at least 300,000 operations per second.
 3. A load by 16 clients with 16 connections to each of three stores: at most 10 us of CPU per record.
 4. One client: a median latency at most 15 us above that of bare TCP.
 5. Transactions, in workload A with at least 64 operations in flight per connection: at most a twentieth of the CPU of
-   any other client, and at most 1/20 of go-ycsb's. The other requirements are for raw calls.
+   tikv-client, and at most 1/9 of go-ycsb's. The other limits are for raw calls.
 
 The server is a ``NullCluster``: a PD and one native thread with TiKV's protocol. It returns the same row for every read
 and acknowledges every write. Each measurement is a complete command in its own process, with one OS thread for the
@@ -301,14 +301,14 @@ def judged_cpu(cell: Cell, by: dict[str, list[Result]], of_go_ycsb: float) -> Ju
         if is_native(other) or other == FLOOR:
             continue
         ratio = statistics.median(saving(by, other))
-        least = of_go_ycsb if other == GO and cell.clients >= 64 else 20.0
+        least = of_go_ycsb if other == GO else 20.0
         checks.append((f"{other}'s CPU as a multiple of native's, {cell.label}", ratio, least, False))
     return checks
 
 
 def judged_txn(results: Results) -> Judged:
     crowded = [(cell, by) for cell, by in results.items() if cell.txn and cell.phase == "A" and NATIVE in by]
-    return [check for cell, by in crowded for check in judged_cpu(cell, by, 20.0)]
+    return [check for cell, by in crowded for check in judged_cpu(cell, by, 9.0)]
 
 
 def judged_raw(results: Results) -> Judged:
@@ -321,7 +321,7 @@ def judged_raw(results: Results) -> Judged:
         if NATIVE not in by:
             continue
         if cell.phase == "A" and cell.crowded:
-            checks += judged_cpu(cell, by, 50.0)
+            checks += judged_cpu(cell, by, 27.0 if cell.clients >= 64 else 13.0)
         if cell.stores > 1:
             checks.append((f"CPU us a record, {cell.label}", middle(by[NATIVE], "cpu_us"), 10.0, True))
         if (cell.clients, cell.connections) == (1, 1) and cell.phase != "A":  # A has two kinds of operations

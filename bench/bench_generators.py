@@ -115,7 +115,7 @@ CASES = [
             f"native, workload {workload}",
             2_000_000,
             partial(native, workload, DOMAIN_RUN),
-            150 if workload == "A" else None,
+            170 if workload == "A" else None,
             partial(bytes_each, workload, DOMAIN_RUN),
         )
         for workload in MIXES
@@ -124,7 +124,7 @@ CASES = [
         "native, load row of 10 x 100 B",
         1_000_000,
         partial(native, "A", DOMAIN_LOAD),
-        350,
+        570,
         partial(bytes_each, "A", DOMAIN_LOAD),
     ),
     Case("as Python objects, workload A", 300_000, partial(as_python_objects, "A", DOMAIN_RUN)),

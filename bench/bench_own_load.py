@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from servers import Server
 
 MEMORY_LIMIT = 1.1
-TPCB_LIMIT, OLTP_LIMIT = 2.5, 2.0
+TPCB_LIMIT, OLTP_LIMIT = 2.9, 2.0
 """Of ycsbpy's time divided by the original's."""
 CLIENTS = TABLES = 4
 

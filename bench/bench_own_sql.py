@@ -1,6 +1,6 @@
 """Compares the models ``tpcb``, ``oltp`` and ``tpcc`` with pgbench, sysbench and go-tpc, which must be installed.
 
-    python bench/bench_own_sql.py                     # about 10 minutes
+    python bench/bench_own_sql.py                     # about 15 minutes
     python bench/bench_own_sql.py --only tpcb --rows 100000
 
 Each pair loads a million rows into a server of its own, which are two warehouses, and then takes turns with 32 clients.
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 CLIENTS = 32
 ROWS_OF_WAREHOUSE = 500_000
-SERVER_LIMIT = 1.5
+SERVER_LIMIT = 1.2
 HEAD = "| Figure | ycsbpy | Original | ycsbpy ÷ original | Limit |\n| --- | --: | --: | --: | --: |"
 
 
@@ -85,11 +85,11 @@ class Pair:
 
 
 PAIRS = (
-    Pair("tpcb", "postgresql", pgbench, transactions=16_000, client_limit=1.5),
-    Pair("oltp", "postgresql", sysbench, transactions=4800, client_limit=1.5),
-    Pair("oltp", "mariadb", sysbench, transactions=4800, client_limit=1.5),
-    Pair("tpcc", "postgresql", go_tpc, transactions=4800, client_limit=1.5),
-    Pair("tpcc", "mariadb", go_tpc, transactions=4800, client_limit=1.5),
+    Pair("tpcb", "postgresql", pgbench, transactions=16_000, client_limit=1.7),
+    Pair("oltp", "postgresql", sysbench, transactions=4800, client_limit=1.0),
+    Pair("oltp", "mariadb", sysbench, transactions=4800, client_limit=1.6),
+    Pair("tpcc", "postgresql", go_tpc, transactions=4800, client_limit=1.3),
+    Pair("tpcc", "mariadb", go_tpc, transactions=4800, client_limit=1.3),
 )
 
 

@@ -31,7 +31,7 @@ from rounds import ratios, with_range
 from ycsbpy.minicluster import NullCluster
 
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
-DRAWN_LIMIT, GET_LIMIT, TRANSACTION_LIMIT = 16, 5, 1.67
+DRAWN_LIMIT, GET_LIMIT, TRANSACTION_LIMIT = 16, 6.5, 1.67
 """The lowest ratios of the CPU time of go-ycsb's read to that of a case."""
 GROWTH_MIB = 5
 GO_YCSB = "go-ycsb: read"

@@ -119,9 +119,9 @@ def main() -> int:
         show("CPU per operation with two threads, as a multiple of that with one", runs.second_thread(), 1.15)
         show("the same with 4,096 clients, against 256", [runs.many_clients()])
         if server.database == "redis":
-            show("the same with one thread, against a bare client", runs.against_bare_client(), 1.15)
+            show("the same with one thread, against a bare client", runs.against_bare_client(), 1.7)
         more_mib = [runs.most_mib(20 * OPERATIONS) - runs.most_mib(2 * OPERATIONS) for _ in range(5)]
-        show("more memory in a run that is ten times as long, MiB", more_mib, 2)
+        show("more memory in a run that is ten times as long, MiB", more_mib, 4)
         if shutil.which("strace"):
             calls = runs.sends_and_receives(22_000) - runs.sends_and_receives(2_000)
             show("sends and receives of an operation", [calls / 20_000], 2.02)

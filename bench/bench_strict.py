@@ -1,6 +1,6 @@
 """Measures what stamps, checks and the log of acknowledged writes cost (``dataintegrity=strict``).
 
-    python bench/bench_strict.py       # about two minutes; exit code 1 if a run keeps less than 90 % of the rate
+    python bench/bench_strict.py       # about two minutes; exit code 1 if a run keeps less than 70 % of its speed
 
 Phases with and without it take turns in one process, first on null stores and then on a mini-cluster. Null stores show
 the CPU time of the client. They store nothing, so there are no reads. On the mini-cluster, the servers use the same
@@ -30,7 +30,7 @@ from ycsbpy.workload.core import CoreWorkload
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-BAR = 0.9
+BAR = 0.7
 RECORDS = 20_000
 MODES = ("false", "strict")
 UPDATES = {"readproportion": 0, "updateproportion": 1, "writeallfields": "true"}

@@ -103,7 +103,7 @@ class _RoomyPostgreSQL(PostgreSQL):
 
 class _MariaDB(Database):
     kind: ClassVar[type[Server]] = _RoomyMariaDB
-    limits: ClassVar = {"C": 1.82, "A": 2}
+    limits: ClassVar = {"C": 1.5, "A": 1.5}
     tool = "sysbench"
 
     def read_command(self, clients: int, count: int) -> list[object]:
@@ -128,7 +128,7 @@ class _TiDB(_MariaDB):
 
 class _PostgreSQL(_MariaDB):
     kind = _RoomyPostgreSQL
-    limits: ClassVar = {"C": 2.5, "A": 2.5}
+    limits: ClassVar = {"C": 1.9, "A": 1.9}
     tool = "pgbench"
 
     def read_command(self, clients: int, count: int) -> list[object]:
@@ -140,7 +140,7 @@ class _PostgreSQL(_MariaDB):
 
 class _Redis(Database):
     kind = Redis
-    limits: ClassVar = {"C": 2, "A": 2}
+    limits: ClassVar = {"C": 1.2, "A": 1.4}
     tool = "redis-benchmark"
 
     def __init__(self, server: Any) -> None:
@@ -160,7 +160,7 @@ class _Redis(Database):
 class _SharedRedis(_Redis):
     """go-ycsb cannot share a connection, and keeps one for each client."""
 
-    limits: ClassVar = {"C": 12, "A": 12}
+    limits: ClassVar = {"C": 8, "A": 7}
 
     def connections(self, clients: int) -> int:
         return 1
@@ -168,7 +168,7 @@ class _SharedRedis(_Redis):
 
 class _Etcd(Database):
     kind = Etcd
-    limits: ClassVar = {"C": 5, "A": 2}
+    limits: ClassVar = {"C": 3, "A": 1.7}
 
     def connections(self, clients: int) -> int:
         return 1
@@ -180,7 +180,7 @@ class _Etcd(Database):
 
 class _MongoDB(Database):
     kind = MongoDB
-    limits: ClassVar = {"C": 4, "A": 4}
+    limits: ClassVar = {"C": 2.7, "A": 2.1}
 
     def properties(self, clients: int) -> dict[str, object]:
         return {**super().properties(clients), "mongodb.url": f"mongodb://{self.server.address}/ycsb?w=1"}
