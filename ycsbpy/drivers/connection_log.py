@@ -74,9 +74,7 @@ class ConnectionLog:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
-            yield make_problem(
-                Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened"
-            )
+            yield make_problem(Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened")
         for place, rounds in self._renewed.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
             text = f'{times}, in case the address leads to another server now; {place} answered "{self._signs[place]}"'
