@@ -43,6 +43,7 @@ BUCKET = b'tikv_grpc_msg_duration_seconds_bucket{priority="low",type="raw_get",l
 def _serve(addresses: Any) -> None:
     metrics = files()["light/32181.after.prom"] + BUCKET * 21_500
     pages = {"/metrics": lambda: metrics, "/config": lambda: files()["light/config.json"]}
+    pages["/pd/api/v1/config/replicate"] = lambda: b'{"max-replicas": 3}'
     in_a_run = round(SECONDS * STORES / pause_s(STORES, len(metrics)))
     with status_ports(pages, STORES) as all_stores, status_ports(pages, in_a_run) as some:
         addresses.put((all_stores, some))
