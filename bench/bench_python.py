@@ -16,7 +16,6 @@ import argparse
 import asyncio
 import os
 import statistics
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -24,7 +23,7 @@ from typing import NamedTuple
 
 import uvloop
 from bar_chart import bar_chart
-from contestants import go_ycsb, ycsbpy
+from contestants import go_ycsb, peak_memory_mib, ycsbpy
 from harness import machine
 from rounds import ratios, with_range
 
@@ -76,12 +75,7 @@ def peak_mib(common: dict[str, object], operations: int) -> float:
     """The memory of a run of lone reads and transactions."""
     properties = common | {"weight.get": 9, "weight.change": 1, "operationcount": operations}
     arguments = [f"-p{name}={value}" for name, value in properties.items()]
-    command = [sys.executable, "-m", "ycsbpy", "run", SCENARIO, *arguments]
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        _, status, usage = os.wait4(process.pid, 0)
-    if status:
-        raise SystemExit(f"failed: {' '.join(command)}")
-    return usage.ru_maxrss / 1024
+    return peak_memory_mib([sys.executable, "-m", "ycsbpy", "run", SCENARIO, *arguments])
 
 
 def main() -> int:

@@ -29,7 +29,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
-from contestants import Result, without_start, ycsbpy
+from contestants import Result, peak_memory_mib, without_start, ycsbpy
 from database_tools import DATABASES, READ_KEYS, READ_TABLE, RECORDS
 from harness import machine
 from rounds import with_range
@@ -80,11 +80,7 @@ class Runs:
         return self.measured(4096, 4 * OPERATIONS, {}).cpu_us / self.measured(256, 4 * OPERATIONS, {}).cpu_us
 
     def most_mib(self, count: int) -> float:
-        with subprocess.Popen(self.command(count), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-            _, status, usage = os.wait4(process.pid, 0)
-        if status:
-            raise SystemExit("a run has failed")
-        return usage.ru_maxrss / 1024
+        return peak_memory_mib(self.command(count))
 
     def sends_and_receives(self, count: int) -> int:
         strace = ["strace", "-f", "-c", "-e", "trace=sendto,sendmsg,recvfrom"]

@@ -28,7 +28,18 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["PHASES", "Result", "ServerMeter", "bare_tcp", "build_echo", "go_ycsb", "usage", "without_start", "ycsbpy"]
+__all__ = [
+    "PHASES",
+    "Result",
+    "ServerMeter",
+    "bare_tcp",
+    "build_echo",
+    "go_ycsb",
+    "peak_memory_mib",
+    "usage",
+    "without_start",
+    "ycsbpy",
+]
 
 PHASES = {"load": ("load", "workloada"), "A": ("run", "workloada"), "C": ("run", "workloadc")}
 ROOT = Path(__file__).resolve().parents[1]
@@ -98,6 +109,19 @@ def _cpu_until_first_socket(process: subprocess.Popen[bytes]) -> float:
                 break
         time.sleep(0.002)
     return seconds
+
+
+def peak_memory_mib(command: Sequence[str]) -> float:
+    """The largest resident size of a command. ``ru_maxrss`` would never be lower than that of this process."""
+    peak_kib = 0
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        while process.poll() is None:
+            if found := re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text()):
+                peak_kib = int(found[1])
+            time.sleep(0.02)
+    if process.returncode:
+        raise SystemExit(f"failed: {shlex.join(command)}")
+    return peak_kib / 1024
 
 
 def without_start(
