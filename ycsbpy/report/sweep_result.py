@@ -201,9 +201,7 @@ class SweepResult:
         if settings := different_settings([each.server for _, each in facts]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
             yield make_problem(Kind.UNEQUAL_SERVERS, f"they differ in {listed}")
-        for rivals in by_test([row for row in self.rows if row.figures]):  # different tests are never compared
-            if paths := different_paths((row.name, facts_of(point).path) for row in rivals for point in row.points):
-                yield make_problem(Kind.DIFFERENT_PATHS, paths)
+        yield from self._different_paths()
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database", SERVER])):
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
@@ -214,6 +212,12 @@ class SweepResult:
             )
         if any(point.is_embedded for point in self.points):
             yield make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones")
+
+    def _different_paths(self) -> Iterator[Problem]:
+        """A warning for each test whose variants ran both in the native engine and in Python."""
+        for rivals in by_test([row for row in self.rows if row.figures]):
+            if paths := different_paths((row.name, facts_of(point).path) for row in rivals for point in row.points):
+                yield make_problem(Kind.DIFFERENT_PATHS, paths)
 
     def _model_changes(self) -> list[str]:
         settings = [point.settings for point in self.points]
