@@ -14,8 +14,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -25,6 +23,7 @@ from typing import TYPE_CHECKING
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
+from contestants import peak_memory_mib
 from harness import machine
 from servers import Redis
 
@@ -81,11 +80,7 @@ def sending_us(trace: Path, server: Redis) -> float:
 def peak_mib(trace: Path, lines: int) -> float:
     write_trace(trace, twitter_line, lines)
     command = [sys.executable, "-m", "ycsbpy", "replay", str(trace), "memory", "--threads", "64", "--target", "0"]
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        _, status, usage = os.wait4(process.pid, 0)
-    if status:
-        raise SystemExit("the replay has failed")
-    return usage.ru_maxrss / 1024
+    return peak_memory_mib(command)
 
 
 def main() -> int:
