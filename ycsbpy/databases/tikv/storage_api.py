@@ -31,7 +31,8 @@ def check_api_version(failure: Failure, settings: TikvSettings) -> None:
     version = found[1].upper()
     if version == "V1TTL" and settings.type == "txn":
         reason = "this cluster has API V1 with storage.enable-ttl, so it rejects transactions"
-        raise PropertyError("tikv.type", f"{reason}; use another cluster, or a workload without transactions")
+        advice = "use another cluster, or tikv.type=raw if the workload needs no transactions"
+        raise PropertyError("tikv.type", f"{reason}; {advice}")
     if (version == "V2") != (settings.apiversion == "V2"):
         reason = f"this cluster has API {version}, not {settings.apiversion} (storage.api-version)"
         raise PropertyError("tikv.apiversion", f"{reason}; write -p tikv.apiversion={version}")
