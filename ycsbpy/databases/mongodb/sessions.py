@@ -29,6 +29,7 @@ from ycsbpy.databases.common.sampler import name_of_sessions
 from ycsbpy.databases.common.settings import address_text, of_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.mongodb.cancel import MongoLeftover
+from ycsbpy.databases.mongodb.safe_waits import make_waits_safe_to_cancel
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.ops import Outcome, Result
 
@@ -154,6 +155,7 @@ class MongoConnector(Connector[AsyncClientSession]):
     def __init__(self, config: Config) -> None:
         url = config.text(_URL)
         _check_options(config)
+        make_waits_safe_to_cancel()
         self.options = _options(config)
         self.renewals = Renewals(NOT_PRIMARY.values())
         self.cancellations = Cancellations()

@@ -1,0 +1,30 @@
+"""Keeps PyMongo from deadlocking on Python 3.11 when a call is cancelled while it waits for a server.
+
+PyMongo waits on a condition with ``asyncio.wait_for``, which in Python 3.11 runs the wait in a second task. If the
+caller is cancelled while that task is ending, the task takes the lock of PyMongo's topology, and nobody releases it.
+Every later call of the client then hangs, and cannot be cancelled. Python 3.12 waits in the caller's task.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from typing import TYPE_CHECKING
+
+import pymongo.lock
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable
+
+__all__ = ["make_waits_safe_to_cancel"]
+
+
+def make_waits_safe_to_cancel() -> None:
+    """Give PyMongo's conditions the behaviour of Python 3.12. This applies to all clients of the process."""
+    if sys.version_info < (3, 12):
+        vars(pymongo.lock)["wait_for"] = _wait_in_same_task
+
+
+async def _wait_in_same_task(waiting: Awaitable[bool], seconds: float | None) -> bool:
+    async with asyncio.timeout(seconds):
+        return await waiting
