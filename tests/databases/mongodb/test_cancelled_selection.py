@@ -17,7 +17,9 @@ async def cancel_pings_and_close(url, count):
     pings = [asyncio.create_task(driver.ping()) for _ in range(count)]
     for _ in range(TURNS_UNTIL_WAITING):
         await asyncio.sleep(0)
-    while [ping for ping in pings if ping.cancel()]:
+    while not all(ping.done() for ping in pings):
+        for ping in pings:
+            ping.cancel()
         await asyncio.sleep(0)
     await asyncio.wait_for(driver.close(), 10)
     return pings
