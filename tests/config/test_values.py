@@ -106,6 +106,7 @@ def test_what_is_refused(kind: Kind, text: str, reason: str) -> None:
         (Kind.FLOAT, "95", Bounds(minimum=0, maximum=1), "95 is too large; the maximum is 1; write 0.95 for 95 %"),
         (Kind.FLOAT, "101", Bounds(minimum=0, maximum=1), "101 is too large; the maximum is 1"),
         (Kind.INTERVAL, "-1", Bounds(minimum=0), "-1 is too small; the minimum is 0"),
+        (Kind.DURATION, "2h", Bounds(maximum=3600), "7200 s is too large; the maximum is 3600 s"),
         (Kind.TEXT, "", Bounds(minimum=1), "is empty"),
         (Kind.TEXT, "abc", Bounds(maximum=2), "has 3 characters; the maximum is 2"),
         (Kind.LIST, " , ", Bounds(minimum=1), "is empty"),

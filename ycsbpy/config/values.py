@@ -214,11 +214,11 @@ def _meant_number(text: str) -> str | None:
     return None
 
 
-def _check_range(value: float, bounds: Bounds) -> None:
+def _check_range(value: float, bounds: Bounds, unit: str = "") -> None:
     if bounds.minimum is not None and value < bounds.minimum:
-        raise ValueError(f"{shown(value)} is too small; the minimum is {shown(bounds.minimum)}")
+        raise ValueError(f"{shown(value)}{unit} is too small; the minimum is {shown(bounds.minimum)}{unit}")
     if bounds.maximum is not None and value > bounds.maximum:
-        raise ValueError(f"{shown(value)} is too large; the maximum is {shown(bounds.maximum)}")
+        raise ValueError(f"{shown(value)}{unit} is too large; the maximum is {shown(bounds.maximum)}{unit}")
 
 
 def _boolean(text: str, _bounds: Bounds) -> bool:
@@ -239,7 +239,7 @@ def _choice(text: str, bounds: Bounds) -> str:
 
 def _time(text: str, bounds: Bounds) -> float:
     seconds = float(text) if _NUMBER.fullmatch(text) else parse_duration(text)
-    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _LONGEST_TIME))
+    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _LONGEST_TIME), " s")
     return seconds
 
 
