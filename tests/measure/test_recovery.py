@@ -42,6 +42,11 @@ def test_without_a_fault_there_is_nothing_to_recover_from() -> None:
     assert recovery_of([], START, []) is None
 
 
+def test_an_error_in_the_first_window_is_not_said_to_be_at_its_start() -> None:
+    recovery = recovery_of([window(0, 90, failed=1), window(1, 100)], START, [])
+    assert recovery.text.startswith("first error in the first interval;")
+
+
 def test_short_windows_show_that_the_rate_did_not_come_back() -> None:
     whole = [window(0, 20), window(1, 20), window(2, 0, failed=20), window(3, 0, failed=20)]
     short = [Window(one.start_ns // 5, one.end_ns // 5, one.series) for one in whole]

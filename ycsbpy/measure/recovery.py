@@ -59,7 +59,8 @@ class Recovery:
     def text(self) -> str:
         """One sentence with all figures."""
         back = "did not come back to 95 %" if self.back_ns is None else f"was back to 95 % after {_time(self.back_ns)}"
-        parts = [f"first error after {_time(self.first_error_ns)}"]
+        when = f"after {_time(self.first_error_ns)}" if self.first_error_ns else "in the first interval"
+        parts = [f"first error {when}"]
         if self.rate_before:
             worst = f"worst second {self.worst_rate:,.0f} ops/s instead of {self.rate_before:,.0f}"
             worst += "" if self.worst_ns is None else f", at {clock(self.worst_ns / NS_PER_SECOND)}"
