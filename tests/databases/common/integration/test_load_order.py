@@ -142,8 +142,10 @@ def test_workers_wait_for_each_other(server, shop, tmp_path, monkeypatch):
 @pytest.mark.in_ci_with(server=[MariaDB])
 def test_a_load_that_is_killed_in_after_load_is_not_complete(server, shop, tmp_path, monkeypatch):
     monkeypatch.setenv("HANG_AT", "after_load")
-    with started(server, f"load {shop} --threads 4"):
-        assert until((tmp_path / "hangs").exists)
+    with started(server, f"load {shop} --threads 4") as load:
+        hangs = until((tmp_path / "hangs").exists)
+        load.kill()
+        assert hangs, load.stdout.read()
     monkeypatch.delenv("HANG_AT")
     assert_is_unfinished(server, shop)
     invoke(server, f"load {shop} --resume")
