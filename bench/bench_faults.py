@@ -43,6 +43,8 @@ if TYPE_CHECKING:
 BACK_S = 3.0
 GIVE_UP_S = 60.0
 TIMEOUT_S = 20.0
+LEAST_WAIT_S = 0.2
+"""Every election takes longer than this."""
 SLOW_DNS = "DNS is slow"
 SPLITS = (b"usertable:user4", b"usertable:user7")
 
@@ -73,7 +75,9 @@ def spread(cluster: MiniCluster | RealCluster) -> list[int]:
         )
     cluster.wait_replicated()
     stores = [store.id for store in cluster.stores]
-    for place, region in enumerate(pd_get(cluster.pd_address, "/regions")["regions"]):
+    # A real cluster has further, empty Regions. In the order of keys, the table's three Regions get three stores.
+    regions = sorted(pd_get(cluster.pd_address, "/regions")["regions"], key=lambda region: region["start_key"])
+    for place, region in enumerate(regions):
         transfer_leader(cluster.pd_address, region["id"], stores[place % len(stores)])
     return stores
 
@@ -99,6 +103,8 @@ def measured(cluster: MiniCluster | RealCluster, fault: str, options: argparse.N
         until(lambda: load.steady_from(healed) is not None, GIVE_UP_S)
         back, again = load.steady_from(knew), load.steady_from(healed)
         time.sleep(1.0)
+    if "store" in fault and load.longest_s < LEAST_WAIT_S:
+        raise SystemExit(f"{fault}: no operation waited for store {victim}, so nothing was measured")
     ended = load.summary.accounting
     late = [GIVE_UP_S if moment is None else moment - since for moment, since in ((back, knew), (again, healed))]
     good = max(late) <= BACK_S and load.longest_s <= TIMEOUT_S + 0.2
