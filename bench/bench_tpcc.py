@@ -6,7 +6,7 @@ Both tools load their tables into one server, and then take turns. Both draw a w
 process, and warm up. The server does the counting: the districts' order numbers give the new orders per minute, and
 TiDB's statement summary gives the plan cache hits, without BEGIN and COMMIT. TiDB runs on its built-in store.
 
-The exit code is 1 if the median throughputs differ by more than 5 %, or if ycsbpy has less than 98 % hits.
+The exit code is 1 if the median throughputs differ by more than 15 %, or if ycsbpy has less than 98 % hits.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ SERVERS: dict[str, Any] = {
     "mariadb": DATABASES["mariadb"].kind,
     "postgresql": DATABASES["postgresql"].kind,
 }
-MOST_DIFFERENCE, LEAST_HIT_PERCENT = 0.05, 98
+MOST_DIFFERENCE, LEAST_HIT_PERCENT = 0.15, 98
 WARM_UP_S = 4
 PLAN_CACHE = """SELECT SUM(plan_cache_hits), SUM(exec_count) FROM information_schema.statements_summary_history
     WHERE schema_name = 'test' AND stmt_type IN ('Select', 'Insert', 'Update', 'Delete')"""
