@@ -4,6 +4,9 @@ import asyncio
 import socket
 
 import pytest
+
+pytest.importorskip("pymongo")
+
 from serverkit import config_of
 
 from ycsbpy.databases.mongodb.driver import MongoDriver

@@ -66,3 +66,22 @@ def test_what_a_write_waits_for(hello, config, concern, expected):
 
     setup = asyncio.run(write_setup(ask, hello, concern, "ycsb"))
     assert (setup.syncs, setup.copies, setup.replicas) == expected
+
+
+@pytest.mark.parametrize(
+    ("reason", "may_need_tls"),
+    [
+        ("connection closed", True),
+        ("Connection is closed", True),
+        ("connection is already closed", True),
+        ("[Errno 104] Connection reset by peer", True),
+        ("[Errno 32] Broken pipe", True),
+        ("[Errno 111] Connection refused", False),
+        ("timed out", False),
+    ],
+)
+@pytest.mark.parametrize("tls", ["true", "false"])
+def test_a_connection_that_the_server_closes_gets_the_hint_on_tls(reason, may_need_tls, tls):
+    config = make_config({"mongodb.url": f"mongodb://127.0.0.1:1/?tls={tls}"}, extra=driver_properties("mongodb"))
+    text = MongoConnector(config).why_not(OSError(f"127.0.0.1:1: {reason}"))
+    assert ("add tls=true" in text) == (may_need_tls and tls == "false")

@@ -82,6 +82,8 @@ PROPERTIES = (
 )
 
 _ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
+_WAS_CLOSED = re.compile("connection (is )?(already )?(closed|reset|lost)|broken pipe", re.IGNORECASE)
+"""PyMongo's wording depends on the moment at which the server closes the connection."""
 _SELECTION_S = 5.0
 LATEST = ReadConcern("local")
 """On the primary, it shows every acknowledged write. The server's default may be ``majority``, which does not."""
@@ -226,8 +228,7 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def why_not(self, error: Exception) -> str:
         reason = reason_of(error)
-        was_closed = re.search("connection (closed|reset)", reason, re.IGNORECASE)
-        if was_closed and self.reveals_tls() and self.pymongo_tls() is None:
+        if _WAS_CLOSED.search(reason) and self.reveals_tls() and self.pymongo_tls() is None:
             return f"{reason}; if the server requires TLS, add tls=true to mongodb.url"
         return reason
 
