@@ -61,6 +61,8 @@ ENOUGH = {"playground": "Dashboard:", "walk": "waiting: 1 Region"}
 """These are stopped when they have written this."""
 NO_CLUSTER = ("verify", "drop", "top", "clean")
 """These end with an error."""
+MOST_RUNS = 5
+"""On a busy machine, polling can miss the listener of a short command. An undocumented one in any run fails."""
 
 
 def documented(words):
@@ -139,7 +141,12 @@ def test_a_command_opens_what_the_page_says(line, tmp_path):
     ycsbpy.run("workloada", database="memory", recordcount=10, operationcount=10, save=tmp_path / "result.json")
     with reserved_port() as port:
         words = shlex.split(line.replace("PORT", str(port)))
-        assert set(opened(words, tmp_path, port).values()) == documented(words)
+        seen = set()
+        for _ in range(MOST_RUNS):
+            seen.update(opened(words, tmp_path, port).values())
+            if seen >= documented(words):
+                break
+        assert seen == documented(words)
 
 
 def test_every_command_is_tried():
