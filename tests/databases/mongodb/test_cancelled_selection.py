@@ -1,12 +1,12 @@
 """Calls that are cancelled while they wait for a dead server leave the driver usable."""
 
 import asyncio
-import socket
 
 import pytest
 
 pytest.importorskip("pymongo")
 
+from processes import reserved_port
 from serverkit import config_of
 
 from ycsbpy.databases.mongodb.driver import MongoDriver
@@ -30,7 +30,6 @@ async def cancel_pings_and_close(url, count):
 
 @pytest.mark.parametrize("count", [1, 2, 3, 8])
 def test_cancelled_calls_end_and_the_driver_closes(count):
-    with socket.socket() as not_listening:
-        not_listening.bind(("127.0.0.1", 0))
-        pings = asyncio.run(cancel_pings_and_close(f"mongodb://127.0.0.1:{not_listening.getsockname()[1]}", count))
+    with reserved_port() as port:
+        pings = asyncio.run(cancel_pings_and_close(f"mongodb://127.0.0.1:{port}", count))
     assert [ping.cancelled() for ping in pings] == [True] * count

@@ -6,6 +6,8 @@ import pytest
 
 pytest.importorskip("pymongo")
 
+from serverkit import config_of
+
 from ycsbpy.config import make_config
 from ycsbpy.databases.mongodb.sessions import MongoConnector
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
@@ -82,6 +84,6 @@ def test_what_a_write_waits_for(hello, config, concern, expected):
 )
 @pytest.mark.parametrize("tls", ["true", "false"])
 def test_a_connection_that_the_server_closes_gets_the_hint_on_tls(reason, may_need_tls, tls):
-    config = make_config({"mongodb.url": f"mongodb://127.0.0.1:1/?tls={tls}"}, extra=driver_properties("mongodb"))
+    config = config_of("mongodb", {"mongodb.url": f"mongodb://127.0.0.1:1/?tls={tls}"})
     text = MongoConnector(config).why_not(OSError(f"127.0.0.1:1: {reason}"))
     assert ("add tls=true" in text) == (may_need_tls and tls == "false")
