@@ -44,7 +44,7 @@ BACK_S = 3.0
 GIVE_UP_S = 60.0
 TIMEOUT_S = 20.0
 LEAST_WAIT_S = 0.2
-"""Every election takes longer than this."""
+"""If no operation takes this long, the fault has missed the table: every leader election takes longer."""
 SLOW_DNS = "DNS is slow"
 SPLITS = (b"usertable:user4", b"usertable:user7")
 
@@ -75,7 +75,7 @@ def spread(cluster: MiniCluster | RealCluster) -> list[int]:
         )
     cluster.wait_replicated()
     stores = [store.id for store in cluster.stores]
-    # A real cluster has further, empty Regions. In the order of keys, the table's three Regions get three stores.
+    # PD's list is unsorted and includes empty Regions. Sorting gives each of the table's Regions a different store.
     regions = sorted(pd_get(cluster.pd_address, "/regions")["regions"], key=lambda region: region["start_key"])
     for place, region in enumerate(regions):
         transfer_leader(cluster.pd_address, region["id"], stores[place % len(stores)])

@@ -62,7 +62,7 @@ ENOUGH = {"playground": "Dashboard:", "walk": "waiting: 1 Region"}
 NO_CLUSTER = ("verify", "drop", "top", "clean")
 """These end with an error."""
 MOST_RUNS = 5
-"""On a busy machine, polling can miss the listener of a short command. An undocumented one in any run fails."""
+"""Polling can miss a short-lived listener, so a command is retried. An undocumented listener fails in any run."""
 
 
 def documented(words):

@@ -1,7 +1,7 @@
 """Keeps PyMongo from deadlocking on Python 3.11 when a call is cancelled while it waits for a server.
 
 PyMongo waits on a condition with ``asyncio.wait_for``, which in Python 3.11 runs the wait in a second task. If the
-caller is cancelled while that task is ending, the task takes the lock of PyMongo's topology, and nobody releases it.
+caller is cancelled while the second task is ending, that task takes PyMongo's topology lock and never releases it.
 Every later call of the client then hangs, and cannot be cancelled. Python 3.12 waits in the caller's task.
 """
 
@@ -20,7 +20,7 @@ __all__ = ["make_waits_safe_to_cancel"]
 
 
 def make_waits_safe_to_cancel() -> None:
-    """Give PyMongo's conditions the behaviour of Python 3.12. This applies to all clients of the process."""
+    """Prevent the deadlock by replacing PyMongo's ``wait_for``. This affects all PyMongo clients in the process."""
     if sys.version_info < (3, 12):
         vars(pymongo.lock)["wait_for"] = _wait_in_same_task
 

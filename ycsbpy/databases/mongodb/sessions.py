@@ -83,7 +83,7 @@ PROPERTIES = (
 
 _ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
 _WAS_CLOSED = re.compile("connection (is )?(already )?(closed|reset|lost)|broken pipe", re.IGNORECASE)
-"""PyMongo's wording depends on the moment at which the server closes the connection."""
+"""Matches PyMongo's errors for a connection that the server has closed. Their wording depends on the timing."""
 _SELECTION_S = 5.0
 LATEST = ReadConcern("local")
 """On the primary, it shows every acknowledged write. The server's default may be ``majority``, which does not."""
