@@ -1,6 +1,7 @@
 """Samples of our sessions are added up, keep nothing of others, and never disturb a run."""
 
 import asyncio
+import random
 from dataclasses import replace
 
 import pytest
@@ -103,3 +104,26 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
     counters = asyncio.run(watch())
     assert counters.by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
     assert counters.by_name("command_s") == {"KEYS": 0.5}
+
+
+@pytest.mark.parametrize(("min_pause_s", "shortest_s"), [(0, 0.05), (0.105, 0.105), (0.5, 0.5)])
+def test_no_pause_is_shorter_than_the_minimum(monkeypatch, min_pause_s, shortest_s):
+    pauses = []
+
+    async def sample():
+        enough, sleep = asyncio.Event(), asyncio.sleep
+        monkeypatch.setattr(asyncio, "sleep", lambda seconds: pauses.append(seconds) or sleep(0))
+        monkeypatch.setattr(random, "uniform", min)
+
+        async def look():
+            if len(pauses) == 30:  # the quick first samples, and as many later ones
+                enough.set()
+            return Look([])
+
+        sampler = Sampler(look, 0.25, min_pause_s=min_pause_s)
+        sampler.start()
+        await enough.wait()
+        await sampler.stop()
+
+    asyncio.run(sample())
+    assert min(pauses) == shortest_s

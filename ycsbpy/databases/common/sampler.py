@@ -81,17 +81,19 @@ class _Period:
 
 class Sampler:
     """Calls ``look`` about every ``pause_s`` seconds. Whatever that raises only costs a sample. ``close`` is called
-    at the end."""
+    at the end. No pause is shorter than ``min_pause_s``, which is for servers that cache what ``look`` reads."""
 
     def __init__(
         self,
         look: Callable[[], Awaitable[Look]],
         pause_s: float,
         *,
+        min_pause_s: float = 0.0,
         has_pooler: bool = False,
         close: Callable[[], None] = lambda: None,
     ) -> None:
         self._look, self._pause_s, self._has_pooler, self._close = look, pause_s, has_pooler, close
+        self._min_pause_s = min_pause_s
         self._task: asyncio.Task[None] | None = None
         self._is_asking = self._must_stop = False
         self._samples = self._failures = self._most_sessions = 0
@@ -127,7 +129,8 @@ class Sampler:
     async def _sample(self) -> None:
         last_s, pause_s = time.monotonic(), min(self._pause_s, _FIRST_PAUSES_S)
         while not self._must_stop:
-            await asyncio.sleep(pause_s * random.uniform(0.5, 1.5))  # noqa: S311  no secret
+            shortest_s, longest_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
+            await asyncio.sleep(random.uniform(shortest_s, longest_s))  # noqa: S311  no secret
             look = await self._look_in_time()
             now_s = time.monotonic()
             if look is None:

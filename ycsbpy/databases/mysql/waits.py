@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 __all__ = ["SESSIONS", "look_of", "mysql_sampler"]
 
 _PAUSE_S = 0.25
+_MIN_PAUSE_S = 0.105
+"""InnoDB refreshes its tables of transactions and locks only if nobody has read them for 0.1 s. An earlier sample would
+find a lock's previous holder."""
 _MOST_WAITERS = 64
 """InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
 SESSIONS = """SELECT id, command, state, LEFT(info, 300) FROM information_schema.processlist
@@ -71,7 +74,7 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
         active = sum(text is not None for *_, text in sessions)
         return look_of(sessions, await row_locks() if 0 < active <= _MOST_WAITERS else (), ours)
 
-    return Sampler(look, _PAUSE_S, close=connection.close)
+    return Sampler(look, _PAUSE_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
 
 
 def look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], ours: set[int]) -> Look:

@@ -6,7 +6,7 @@ import pymongo
 import pytest
 from pgbouncer import PgBouncer
 from planted_causes import CALM, PLANTED, READS, SLOW_DISKS, UPDATES, Table, meanwhile
-from planted_statements import OrdinaryUserMongoDB
+from planted_statements import OrdinaryUserMongoDB, sleep_with_a_lock
 from processes import until
 from redis_servers import Twemproxy
 from serverkit import invoke, started
@@ -67,6 +67,14 @@ def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
 def test_the_planted_cause_is_named(server, table, planted):
     found = {finding.rule: finding for finding in planted.run(Table(server, table)).findings}
     assert planted.words in f"{found[planted.rule].evidence} {found[planted.rule].advice}"
+
+
+@pytest.mark.release
+@on(SlowMySQL, SlowMariaDB)
+def test_samples_find_the_current_holder_of_a_row_lock(server, table):
+    """InnoDB caches its table of locks. A stale copy names the previous holder, which by then sends its next UPDATE."""
+    holders = counters_of(sleep_with_a_lock(Table(server, table)).diagnosis).waits.holders
+    assert holders.get("running", 0) <= holders["in_transaction"] / 4
 
 
 @pytest.mark.release
