@@ -64,7 +64,7 @@ def test_a_doctor_on_this_machine(tmp_path: Path) -> None:
     (tmp_path / "none").write_text("tikv.pd=127.0.0.1:1\n")
     result = invoke("doctor", "--json", YCSBPY_CONFIG=str(tmp_path / "none"), YCSBPY_TREADS="1")
     assert result.exit_code == 4  # the PD that the file names
-    assert result.stderr == "ycsbpy: doctor: pd: no PD answers: 127.0.0.1:1: connection refused\n"
+    assert result.stderr == "ycsbpy: doctor: pd: no PD responds: 127.0.0.1:1: connection refused\n"
     found = json.loads(result.stdout)
     assert (found["version"], found["ok"]) == (__version__, False)
     checks = {one["name"]: one for one in found["checks"]}

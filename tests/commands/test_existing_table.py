@@ -50,7 +50,7 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
         ycsbpy.load("workloada", driver=Failing(), resume=True)
 
 
-@pytest.mark.parametrize("error", [ClusterError("no PD answers"), NoClusterError("no --pd given")])
+@pytest.mark.parametrize("error", [ClusterError("no PD responds"), NoClusterError("no --pd given")])
 def test_only_without_a_cluster_there_is_no_table(monkeypatch: pytest.MonkeyPatch, error: ClusterError) -> None:
     """If PD does not answer, the table may well have a description."""
 
@@ -59,17 +59,17 @@ def test_only_without_a_cluster_there_is_no_table(monkeypatch: pytest.MonkeyPatc
 
     monkeypatch.setattr(existing_table, "connected", connected)
     config = make_config({"recordcount": "100"})
-    with nullcontext() if isinstance(error, NoClusterError) else pytest.raises(ClusterError, match="no PD answers"):
+    with nullcontext() if isinstance(error, NoClusterError) else pytest.raises(ClusterError, match="no PD responds"):
         assert existing_table.described("tikv", config) == config
 
 
 def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytest.MonkeyPatch) -> None:
     def connected(*_: object, **__: object) -> NoReturn:
-        raise ClusterError("no PD answers")
+        raise ClusterError("no PD responds")
 
     monkeypatch.setattr(existing_table, "connected", connected)
     [warning] = existing_table.described("tikv", make_config({"recordcount": "100"}), on_workers=True).warnings
-    assert "(no PD answers), so set recordcount as for the load" in warning
+    assert "(no PD responds), so set recordcount as for the load" in warning
 
 
 def test_a_description_by_a_later_version_is_not_passed_over_in_silence() -> None:

@@ -117,8 +117,9 @@ def test_replicas_that_are_still_missing() -> None:
 def test_nobody_looks_for_missing_replicas_any_more() -> None:
     """The table has become too large, or PD does not answer."""
     rates, missing = windows(100, 100, 0, 100, 100), [event(2, "lost"), event(3, "replicas", "1 Region")]
-    silent, back = event(3.5, "pd", "PD does not answer"), event(4, "pd", PD_ANSWERS)
-    for events, is_missing in (([silent], False), ([silent, back], True)):
+    silent, back = event(3.5, "pd", "PD does not respond"), event(4, "pd", PD_ANSWERS)
+    back_in_an_old_report = event(4, "pd", "PD answers again")
+    for events, is_missing in (([silent], False), ([silent, back], True), ([silent, back_in_an_old_report], True)):
         recovery = recovery_of(rates, START, [*missing, *events])
         assert recovery is not None
         assert recovery.replicas_missing == is_missing

@@ -98,7 +98,7 @@ def test_a_new_leader_asks_pd_for_the_time_before_it_computes_one(kit: StoreKit)
 
 def test_without_pd_only_two_phases_are_possible(kit: StoreKit, monkeypatch: pytest.MonkeyPatch) -> None:
     async def no_timestamp() -> int:
-        raise ClusterError("PD does not answer")
+        raise ClusterError("PD does not respond")
 
     monkeypatch.setattr(kit.transactions, "_take_timestamp", no_timestamp)
 

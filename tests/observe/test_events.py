@@ -99,9 +99,9 @@ def test_single_regions_of_a_large_cluster_are_not_read() -> None:
 def test_pd_that_does_not_answer_is_told_once() -> None:
     changes = Changes()
     assert changes.of_pd("", 0) == []
-    assert texts(changes.of_pd("PD does not answer (refused)", 1)) == [("pd", "PD does not answer (refused)")]
-    assert changes.of_pd("PD does not answer (timed out)", 2) == []
-    assert texts(changes.of_pd("", 3)) == [("pd", "PD answers again")]
+    assert texts(changes.of_pd("PD does not respond (refused)", 1)) == [("pd", "PD does not respond (refused)")]
+    assert changes.of_pd("PD does not respond (timed out)", 2) == []
+    assert texts(changes.of_pd("", 3)) == [("pd", "PD responds again")]
 
 
 class Watching(Silent):
@@ -120,8 +120,8 @@ def test_a_store_that_does_not_answer_the_clients_is_an_event_at_once() -> None:
         for lost in ((), (silent,), (silent,), ()):
             log.progress(replace(progress, lost_stores=lost))
     assert texts(list(log.events)) == [
-        ("lost", "store 4 at 10.0.0.4:20160 does not answer"),
-        ("back", "store 4 at 10.0.0.4:20160 answers again"),
+        ("lost", "store 4 at 10.0.0.4:20160 does not respond"),
+        ("back", "store 4 at 10.0.0.4:20160 responds again"),
     ]
     assert log.events[1].wall_ns - log.events[0].wall_ns >= 10**9
     assert [len(events) for events in watching.events] == [0, 1, 1, 2]
@@ -142,7 +142,7 @@ def test_an_address_that_does_not_speak_http_is_reported_as_pd_without_an_answer
         raise BadStatusLine("\0\0")
 
     monkeypatch.setattr(pd._opener, "open", no_http)
-    with pytest.raises(ClusterError, match="PD does not answer"):
+    with pytest.raises(ClusterError, match="PD does not respond"):
         pd.get("/stores")
 
 

@@ -23,7 +23,7 @@ def timeline(*counts: tuple[int, ...], address: str = "h:1", state: str = "Up") 
 
 
 def test_without_a_sample_it_says_so() -> None:
-    assert "not answered yet" in region_panel(timeline())
+    assert "not responded yet" in region_panel(timeline())
 
 
 def test_the_numbers_are_the_last_samples() -> None:
@@ -81,8 +81,8 @@ def test_the_board_on_a_terminal() -> None:
     from rich.console import Console
 
     console = Console(width=120, record=True, file=StringIO())
-    console.print(board(timeline((3, 3, 3), (9, 8, 7)), "PD does not answer"))
+    console.print(board(timeline((3, 3, 3), (9, 8, 7)), "PD does not respond"))
     lines = console.export_text().splitlines()
     assert lines[0].startswith("8 Regions  24 replicas  3 stores Up  2 operators")
     assert lines[2].split()[:4] == ["1", "h:1", "Up", "9"]
-    assert lines[-2:] == ["    0:02  3 Regions split into 8", "PD does not answer"]
+    assert lines[-2:] == ["    0:02  3 Regions split into 8", "PD does not respond"]

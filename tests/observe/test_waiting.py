@@ -42,7 +42,7 @@ class World:
 
 
 MOVED = replace(GOOD, regions=(replace(GOOD.regions[0], conf_ver=7),))
-SILENT = ClusterError("PD does not answer")
+SILENT = ClusterError("PD does not respond")
 
 
 def test_one_look_is_enough_where_it_is_good_at_once() -> None:
@@ -84,7 +84,7 @@ def test_good_but_not_for_long_enough_is_not_good() -> None:
 
 
 def test_a_pd_that_never_answers_is_an_error() -> None:
-    with pytest.raises(ClusterError, match="PD does not answer"):
+    with pytest.raises(ClusterError, match="PD does not respond"):
         World(SILENT).wait(3)
 
 

@@ -80,12 +80,12 @@ def test_the_line_is_drawn_and_gone_at_the_end() -> None:
     with line:
         line.progress(progress())
         line.print("READ - Takes(s): 1.0")
-        event = ClusterEvent(0, "lost", "store 4 does not answer", 4)
+        event = ClusterEvent(0, "lost", "store 4 does not respond", 4)
         line.progress(replace(progress(ended=900), events=(event,)))
     drawn = terminal.getvalue()
     assert " 45% " in drawn
     assert "READ - Takes(s): 1.0" in drawn
-    assert "store 4 does not answer" in drawn
+    assert "store 4 does not respond" in drawn
     assert drawn.endswith(("\x1b[2K", "\x1b[?25h\r\x1b[1A\x1b[2K"))
 
 

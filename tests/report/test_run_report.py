@@ -87,7 +87,7 @@ def test_an_embedded_cluster_is_no_benchmark(document: Document) -> None:
 
 def test_events_stores_and_the_recovery_are_shown(document: Document) -> None:
     html = run_report(document)
-    assert "store 3 at 10.0.1.7:20160 answers again</span>" in html
+    assert "store 3 at 10.0.1.7:20160 responds again</span>" in html
     assert '<td class=" rare">10.0.1.7:20160</td>' in html
     assert '<th class="number">Requests</th>' in html  # the stores answered more of them than there were operations
     assert "90 operations failed" in html  # of two kinds

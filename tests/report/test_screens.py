@@ -85,7 +85,7 @@ def summary(*, troubled: bool) -> Summary:
     updates = Accounting(28410, 28408, 0, 0, 2) if troubled else Accounting(28410, 28410)
     all_series = series("READ", reads) | series("UPDATE", updates)
     errors = (
-        ErrorCount("READ", "FAILED", "timeout", 214, "store 4 at 10.0.1.7:20160 did not answer within 2 s"),
+        ErrorCount("READ", "FAILED", "timeout", 214, "store 4 at 10.0.1.7:20160 did not respond within 2 s"),
         ErrorCount("UPDATE", "UNKNOWN", "connection_lost", 2),
     )
     failed = failed_operations(PhasePlan(Phase.RUN, 57000), reads + updates, errors)

@@ -34,10 +34,10 @@ EVENTS = tuple(
     ClusterEvent(BEGAN + round(at_s * SECOND), kind, text, store, region)
     for at_s, kind, text, store, region in (
         (24.3, "split", "Region 12 split into 12 and 18", 0, 12),
-        (61.2, "lost", "store 3 at 10.0.1.7:20160 does not answer", 3, 0),
+        (61.2, "lost", "store 3 at 10.0.1.7:20160 does not respond", 3, 0),
         (63.2, "leader", "Region 12: store 1 leads instead of store 3", 1, 12),
         (63.4, "leader", "Region 18: store 2 leads instead of store 3", 2, 18),
-        (65.1, "back", "store 3 at 10.0.1.7:20160 answers again", 3, 0),
+        (65.1, "back", "store 3 at 10.0.1.7:20160 responds again", 3, 0),
     )
 )
 STALL = range(60, 65)
@@ -111,7 +111,7 @@ def summary(seconds: int = 120) -> Summary:
         failed = totals[f"{kind}-FAILED"].count if f"{kind}-FAILED" in totals else 0
         by_kind[kind] = Accounting(totals[kind].count + failed, totals[kind].count, failed=failed)
     done = by_kind["READ"] + by_kind["UPDATE"]
-    message = "store 3 at 10.0.1.7:20160 did not answer within 2 s"
+    message = "store 3 at 10.0.1.7:20160 did not respond within 2 s"
     result = Summary(
         phase="run",
         started_wall_ns=BEGAN,
@@ -136,7 +136,7 @@ def summary(seconds: int = 120) -> Summary:
     verdicts = tuple(Objective.parse(text).judge(result) for text in ("READ.p99<5ms", "UPDATE.p99<50ms"))
     problems = [
         Problem(
-            "Store unreachable", f"store 3 (10.0.1.7:20160) did not answer for 5 s, {done.failed} operations affected"
+            "Store unreachable", f"store 3 (10.0.1.7:20160) did not respond for 5 s, {done.failed} operations affected"
         ),
         *(verdict.problem for verdict in verdicts if verdict.problem),
     ]

@@ -70,8 +70,8 @@ def call(
                     return answer["ok"]
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        raise ClusterError(f"the playground {home.tag} does not answer: {reason.lower()}") from None
-    raise ClusterError(f"the playground {home.tag} ended before it answered")
+        raise ClusterError(f"the playground {home.tag} does not respond: {reason.lower()}") from None
+    raise ClusterError(f"the playground {home.tag} ended before it responded")
 
 
 def stop(home: Home, wait_s: float) -> bool:

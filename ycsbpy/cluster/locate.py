@@ -134,7 +134,7 @@ async def locate(
         except _NotReadyError:
             raise
         except ClusterError:
-            why = f"no --pd given and no PD answers at {default}"
+            why = f"no --pd given and no PD responds at {default}"
         else:
             return _at(Kind.FOUND, [default], info, f"using the PD at {default}")
     return Located(Kind.EMBEDDED, (), why)
@@ -160,7 +160,7 @@ def probe_pd(endpoints: Sequence[str], timeout_s: float, tls: TlsFiles | None = 
         except ClusterError as error:
             problems.append(error)
     kind = _NotReadyError if any(isinstance(error, _NotReadyError) for error in problems) else ClusterError
-    raise kind("no PD answers: " + "; ".join(map(str, problems)))
+    raise kind("no PD responds: " + "; ".join(map(str, problems)))
 
 
 def _ask(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:

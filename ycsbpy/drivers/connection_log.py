@@ -77,7 +77,7 @@ class ConnectionLog:
             yield make_problem(Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened")
         for place, rounds in self._renewed.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
-            text = f'{times}, in case the address leads to another server now; {place} answered "{self._signs[place]}"'
+            text = f'{times}, in case the address leads to another server now; {place} returned "{self._signs[place]}"'
             if self.why_not_renewed:
                 text += f"; but {self.why_not_renewed}"
             yield make_problem(Kind.CONNECTIONS_RENEWED, text)

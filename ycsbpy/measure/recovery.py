@@ -22,8 +22,10 @@ __all__ = ["COMPLETE", "PD_ANSWERS", "Recovery", "recovery_of"]
 
 COMPLETE = "all replicas are complete"
 """The text of the event for this."""
-PD_ANSWERS = "PD answers again"
+PD_ANSWERS = "PD responds again"
 """The text of the event for this."""
+_EARLIER_PD_ANSWERS = "PD answers again"
+"""The same event in the stored reports of 0.6.0 and earlier, which ``merge`` reads."""
 BACK = 0.95
 """The rate is back when it reaches this share of the rate before the fault."""
 _BEFORE = 30
@@ -135,7 +137,7 @@ def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[in
         if kind == "replicas":
             changed_ns, state, is_known = at_ns, text, True
         elif kind == "pd":
-            is_known = text == PD_ANSWERS
+            is_known = text in (PD_ANSWERS, _EARLIER_PD_ANSWERS)
     complete_ns = changed_ns - fault_ns if state == COMPLETE and changed_ns >= fault_ns else None
     return complete_ns, is_known and state != COMPLETE
 

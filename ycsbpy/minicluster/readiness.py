@@ -50,7 +50,7 @@ def wait_replicated(pd_address: str, cluster_id: int, replicas: int, timeout_s: 
                 answer = pdpb.ScanRegionsResponse.FromString(call(request.SerializeToString(), timeout=CALL_TIMEOUT_S))
                 problem = replication_problem(answer.regions, replicas)
             except grpc.RpcError as error:
-                problem = f"PD does not answer: {error.details()}"
+                problem = f"PD does not respond: {error.details()}"
             if not problem:
                 return
             if time.monotonic() >= deadline:

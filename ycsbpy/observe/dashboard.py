@@ -58,7 +58,7 @@ def _page(name: str, picture: str) -> str:
     body = (
         f"<h1>Playground {escape(name)}</h1>\n"
         '<p class="soft">Its benchmarks, and the Regions and leaders of each store, since the start.</p>\n'
-        '<p id="away" role="status">The playground does not answer. This is its last known state.</p>\n'
+        '<p id="away" role="status">The playground does not respond. This is its last known state.</p>\n'
         f'<main data-refresh="/dashboard/picture">{picture}</main>'
     )
     return page(f"Playground {name}: benchmarks, Regions and leaders", body, head=head)

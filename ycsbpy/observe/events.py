@@ -101,11 +101,11 @@ class EventLog(Observers):
         for store_id, store in lost.items():
             if store_id not in self._lost:
                 at_ns = now_ns - max(0, time.monotonic_ns() - store.since_ns)
-                text = f"store {store_id} at {store.address} does not answer"
+                text = f"store {store_id} at {store.address} does not respond"
                 self.add([ClusterEvent(at_ns, "lost", text, store_id)])
         for store_id, address in self._lost.items():
             if store_id not in lost:
-                self.add([ClusterEvent(now_ns, "back", f"store {store_id} at {address} answers again", store_id)])
+                self.add([ClusterEvent(now_ns, "back", f"store {store_id} at {address} responds again", store_id)])
         self._lost = {store_id: store.address for store_id, store in lost.items()}
         super().progress(replace(progress, events=tuple(self._latest)))
 

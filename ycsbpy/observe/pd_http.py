@@ -148,7 +148,7 @@ class PdHttp:
             except (OSError, ValueError) as error:
                 reason = getattr(error, "reason", error)
                 problem = f"{endpoint}: {getattr(reason, 'strerror', None) or reason}"
-        raise refusal or ClusterError(f"PD does not answer ({problem})")
+        raise refusal or ClusterError(f"PD does not respond ({problem})")
 
 
 def ssl_context(tls: TlsFiles) -> ssl.SSLContext:

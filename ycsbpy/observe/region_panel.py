@@ -31,7 +31,7 @@ def region_panel(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
     shown above those of the Regions."""
     samples = timeline.samples
     if not samples:
-        return '<p class="soft">PD has not answered yet.</p>'
+        return '<p class="soft">PD has not responded yet.</p>'
     last = samples[-1]
     here = [store for store in last.stores if store.state != "Tombstone"]
     up = sum(store.up for store in here)

@@ -113,7 +113,7 @@ def wait_for(
         left = timeout_s - (now() - begun)
         if left <= 0:
             if problem is not None or last is None:
-                raise problem or ClusterError("PD does not answer")
+                raise problem or ClusterError("PD does not respond")
             return last
         sleep(min(every_s, left))
 

@@ -61,7 +61,7 @@ def dry_run_lines(
     in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
     if "run" in commands and any(one.written for one in in_memory):
         planned = len(records) - int(config.has_after_load)
-        yield f"answers  from memory, with {len(in_memory):,} of {counted(planned, 'record')}"
+        yield f"data     in memory, with {len(in_memory):,} of {counted(planned, 'record')}"
     if "run" in commands:
         shown += [(rehearsal.perform_once(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
         for number, name in _examples(workload):

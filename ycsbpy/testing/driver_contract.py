@@ -136,7 +136,7 @@ def _drawn_value(draw: random.Random, limits: DataLimits) -> bytes:
 
 
 def _check_form(kind: OpKind, result: Result) -> None:
-    assert isinstance(result, Result), f"{kind.name} answered {result!r}, which is no Result"
+    assert isinstance(result, Result), f"{kind.name} returned {result!r}, which is no Result"
     assert isinstance(result.outcome, Outcome), f"{kind.name}: {result.outcome!r} is no Outcome"
     may_be_unknown = kind in _WRITES
     assert result.outcome is not Outcome.UNKNOWN or may_be_unknown, f"{kind.name} is no write and cannot be UNKNOWN"

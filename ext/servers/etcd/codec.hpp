@@ -69,7 +69,7 @@ class Session final : public servers::Session {
             _first_tick_ns = now_ns;
         }
         if (!_http.settled() && now_ns - _first_tick_ns > _greeting_ns) {
-            throw servers::Lost("the server does not answer");
+            throw servers::Lost("the server does not respond");
         }
     }
 

@@ -113,7 +113,7 @@ class Exchange {
         }
         std::size_t count = 0;
         each_response(response, _requests.method, [&](std::string_view) { ++count; });
-        expect(has_succeeded(response) && count == _end - _first, "a transaction has not answered each request");
+        expect(has_succeeded(response) && count == _end - _first, "a transaction lacks a response to a request");
         std::size_t at = _first;
         each_response(response, _requests.method,
                       [&](std::string_view one) { take(_requests.items[at++].place, one); });
@@ -226,7 +226,7 @@ class Exchange {
                 const bool is_missing = has_succeeded(response);
                 std::size_t puts = 0;
                 each_response(response, Method::put, [&](std::string_view) { ++puts; });
-                expect(puts == (is_missing ? 0 : 1), "a transaction has not answered its put");
+                expect(puts == (is_missing ? 0 : 1), "a transaction lacks the response to its put");
                 return settle(place, !is_missing);
             }
         }

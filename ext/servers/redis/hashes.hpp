@@ -145,7 +145,7 @@ class HashSession final : public Session {
     void was_read(const Sent& sent, const Reply& reply) {
         if (const auto fields = sent.row->op->fields_to_read(); !fields.empty()) {
             expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
-                   "HMGET has not answered with one value for each field");
+                   "HMGET did not return one value for each field");
             if (std::ranges::all_of(reply.items, Reply::is_nil)) {
                 return next(sent, Step::exists);
             }

@@ -57,10 +57,10 @@ class StringSession final : public Session {
             return settle(sent, reply.count(1) == 1);
         }
         if (sent.step == Step::insert || sent.step == Step::update) {
-            expect(reply.is_ok() || (is_nil && sent.step == Step::update), "SET has not answered OK");
+            expect(reply.is_ok() || (is_nil && sent.step == Step::update), "SET did not return OK");
             return settle(sent, !is_nil);
         }
-        expect(is_nil || reply.kind == Reply::Kind::text, "GET has not answered with a text");
+        expect(is_nil || reply.kind == Reply::Kind::text, "GET did not return a string");
         if (sent.step == Step::check) {
             change(*sent.call, sent.row->key, reply.text);
         } else if (is_nil) {

@@ -26,7 +26,7 @@ using Column = std::optional<std::string_view>;
 
 /// A reply has ended inside a transaction. Nobody would commit a write there, and a read may see old data.
 [[noreturn]] inline void fail_uncommitted(Call* call) {
-    static constexpr char kReason[] = "the server answered inside an open transaction, so nothing is committed";
+    static constexpr char kReason[] = "the server responded inside an open transaction, so nothing is committed";
     if (call != nullptr) {
         call->give_up("not_committed", kReason);
     }

@@ -82,7 +82,7 @@ class ServerStream {
         } else if (_state == State::connecting && now - _dialled_ns >= kConnectNs) {
             dial_next("it did not accept the connection in time");
         } else if (_state > State::connecting && now - _dialled_ns >= kReadyNs) {
-            lose("store_unreachable", "it accepted the connection, but does not answer");
+            lose("store_unreachable", "it accepted the connection, but does not respond");
         }
     }
 
@@ -352,7 +352,7 @@ class ServerStream {
         } else if (_pinged_ns > _received_ns) {
             if (now - _pinged_ns >= kPatienceNs) {
                 _is_silent = true;
-                lose("connection_lost", "the server does not answer any more");
+                lose("connection_lost", "the server no longer responds");
             }
         } else if (now - _received_ns >= (in_flight() != 0 ? kLateNs : kIdleNs)) {
             _http2.ping(0);

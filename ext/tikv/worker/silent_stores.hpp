@@ -145,7 +145,7 @@ class SilentStores {
             }
             const bool may_be_sent = connection.abandon(client.slot);
             self().attempt_failed(
-                client, index, "store_silent", "the store did not answer, and another one leads by now",
+                client, index, "store_silent", "the store did not respond, and another one is now the leader",
                 {may_be_sent ? tikv::Proof::nothing : tikv::Proof::attempt_dead, tikv::Next::at_once}, now);
         }
     }

@@ -120,7 +120,7 @@ def test_pd_asks_for_a_certificate(cluster: MiniCluster, certificates: Path) -> 
             ca, cert, key = (certificates / f"{name}.pem" for name in ("ca", "client", "client-key"))
             stores = await asyncio.to_thread(PdHttp([pd], tls=TlsFiles(ca, cert, key)).stores)
             assert [store.state for store in stores] == ["Up"]
-            with pytest.raises(ClusterError, match="PD does not answer"):
+            with pytest.raises(ClusterError, match="PD does not respond"):
                 await asyncio.to_thread(PdHttp([pd], tls=TlsFiles(ca)).stores)
 
     asyncio.run(test())

@@ -98,7 +98,7 @@ def test_a_server_that_is_not_pd_is_not_used(monkeypatch: pytest.MonkeyPatch) ->
     with listener() as silent, grpc_server(None) as etcd:
         for address in (silent, etcd):
             found = asyncio.run(locate([], default=address))
-            assert found == Located(Kind.EMBEDDED, (), f"no --pd given and no PD answers at {address}")
+            assert found == Located(Kind.EMBEDDED, (), f"no --pd given and no PD responds at {address}")
 
 
 @pytest.mark.parametrize(
@@ -140,7 +140,7 @@ def test_no_pd_answers() -> None:
             (["no.such.host.invalid:2379"], "the host name cannot be resolved"),
             ([other], ""),
         ]:
-            with pytest.raises(ClusterError, match="no PD answers: ") as caught:
+            with pytest.raises(ClusterError, match="no PD responds: ") as caught:
                 probe_pd(endpoints, 20.0 if text.startswith(("connection", "the host")) else 0.3)
             assert text in str(caught.value)
             assert "\n" not in str(caught.value)
@@ -165,7 +165,7 @@ def test_tls(tmp_path: Path, cluster: MiniCluster) -> None:
     with pytest.raises(ClusterError, match=r"nothing\.pem: No such file"):
         probe_pd([cluster.pd_address], 1.0, TlsFiles(tmp_path / "nothing.pem"))
     (tmp_path / "ca.pem").write_text("no certificate")
-    with pytest.raises(ClusterError, match="no PD answers"):
+    with pytest.raises(ClusterError, match="no PD responds"):
         probe_pd([cluster.pd_address], 1.0, TlsFiles(tmp_path / "ca.pem"))
 
 

@@ -351,10 +351,10 @@ def test_processes_that_die_are_reported_and_a_dead_pd_is_named(state: Path) -> 
         assert [row.ended for row in playground.display().rows] == ["", "signal 9", ""]
         os.kill(pd.pid, signal.SIGKILL)
         running.until("pd-0 quit: signal 9")
-        with pytest.raises(ClusterError, match="PD does not answer"):
+        with pytest.raises(ClusterError, match="PD does not respond"):
             playground.scale_out(1)
-        assert "PD does not answer" in playground.display().problem
-        with pytest.raises(ClusterError, match="is running, but no PD answers"):
+        assert "PD does not respond" in playground.display().problem
+        with pytest.raises(ClusterError, match="is running, but no PD responds"):
             running_playground()
         left = Left_of_living([second.pid])
         os.kill(second.pid, signal.SIGKILL)

@@ -74,7 +74,7 @@ def test_opening_waits_for_an_election_only_if_there_can_be_one(dead, monkeypatc
 
     if len(dead) == 1:
         run(test())
-        assert said == ["store 1 does not answer; waiting up to 60 s for the election of a new leader"]
+        assert said == ["store 1 does not respond; waiting up to 60 s for the election of a new leader"]
     else:
         with pytest.raises(ClusterError, match="a TiKV store cannot be reached"):
             run(test())

@@ -32,7 +32,7 @@ class Directory:
         self.asked += 1
         assert self.ready.wait(20)
         if self.fails:
-            raise ClusterError("PD does not answer")
+            raise ClusterError("PD does not respond")
         return self.region_now
 
     def close(self) -> None:

@@ -133,7 +133,7 @@ def test_reads_and_scans_that_fail_are_failed() -> None:
 @pytest.mark.parametrize(
     ("failure", "line"),
     [
-        (Failure("pd_unreachable", Proof.ATTEMPT_DEAD), "no PD answers at pd:1"),
+        (Failure("pd_unreachable", Proof.ATTEMPT_DEAD), "no PD responds at pd:1"),
         (
             Failure("not_bootstrapped", Proof.ATTEMPT_DEAD),
             "the cluster of PD pd:1 is not bootstrapped: no TiKV store has joined it yet",

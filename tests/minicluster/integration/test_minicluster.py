@@ -329,5 +329,5 @@ def test_a_store_without_pd_gives_up(tmp_path: Path) -> None:
         timeout=30,
     )
     assert done.returncode == 4
-    assert "no PD answers at 127.0.0.1:1" in json.loads(done.stdout)["error"]
+    assert "no PD responds at 127.0.0.1:1" in json.loads(done.stdout)["error"]
     assert "Traceback" not in done.stderr

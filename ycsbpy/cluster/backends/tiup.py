@@ -307,7 +307,7 @@ class TiupBackend:
         try:
             port = int((self._folder / "port").read_text())
         except (OSError, ValueError):
-            raise ClusterError(f"TiUP's playground {self._tag} does not answer: its port is unknown") from None
+            raise ClusterError(f"TiUP's playground {self._tag} does not respond: its port is unknown") from None
         request = urllib.request.Request(
             f"http://127.0.0.1:{port}/command", json.dumps(body).encode(), {"Content-Type": "application/json"}
         )
@@ -320,7 +320,7 @@ class TiupBackend:
                 text = " ".join(error.read().decode(errors="replace").split())
             raise ClusterError(f"tiup: {text or error.code}") from None
         except OSError as error:
-            raise ClusterError(f"tiup does not answer: {getattr(error, 'reason', error)}") from None
+            raise ClusterError(f"tiup does not respond: {getattr(error, 'reason', error)}") from None
 
     def _refresh(self) -> None:
         """Update the list of processes from TiUP (pids) and PD (addresses), and register the pids with the reaper."""

@@ -158,7 +158,7 @@ class Cancellations:
 
     async def _cancel_when_reached(self, leftover: Leftover) -> bool:
         """An attempt that fails keeps its turn during the pause, so a server that is full or frozen gets few."""
-        leftover.why_running = "it does not answer"
+        leftover.why_running = "it does not respond"
         while leftover in self._pending:  # a library can swallow the cancellation of this task
             async with self._turns[leftover.place]:
                 try:
@@ -167,7 +167,7 @@ class Cancellations:
                 except (CannotCancelError, ConnectionRefusedError):
                     raise
                 except Exception as error:  # noqa: BLE001  each library has its own
-                    leftover.why_running = " ".join(str(error).split()) or "it does not answer"
+                    leftover.why_running = " ".join(str(error).split()) or "it does not respond"
                     await asyncio.sleep(_LONGEST_PAUSE_S)
                 else:
                     leftover.why_running = Leftover.why_running

@@ -311,7 +311,7 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         if after is None or after.identity != before.identity or _has_new_processes(before, after):
             is_explained = address == last.reading.silent or (last.reading.gap and not last.reading.samples)
             if not is_explained:
-                gap = f"the counters of {address} (at the end, another server or none answered)"
+                gap = f"the counters of {address} (at the end, another server or none responded)"
             if after is not None:
                 replaced.append(address)
             continue

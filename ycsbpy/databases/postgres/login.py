@@ -118,7 +118,7 @@ class Handshake:
         if answer == b"N":
             raise NoTlsError
         if answer != b"S":  # the text of an error is not shown, because anybody could have sent it
-            raise ConnectionError("it has answered the request for TLS with an error, or in another protocol")
+            raise ConnectionError("it responded to the TLS request with an error, or in another protocol")
 
     def _check(self, request: Request) -> None:
         name, allowed = _LOGIN_NAMES.get(request.method, "unknown"), self._settings.allowed_logins

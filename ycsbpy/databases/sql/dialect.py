@@ -60,7 +60,7 @@ class NoTlsError(Exception):
 
 class NotCommittedError(Exception):
     def __init__(self) -> None:
-        super().__init__("the server answered inside an open transaction, so nothing is committed")
+        super().__init__("the server responded inside an open transaction, so nothing is committed")
 
 
 class SqlConnection(ABC):

@@ -81,10 +81,10 @@ _LEADER_FAILURES = frozenset({"store_unreachable", "connection_lost", "timeout",
 """Failures at ``open`` that the election of another leader can end."""
 
 _SENTENCES = {
-    "pd_unreachable": "no PD answers at {pd}",
+    "pd_unreachable": "no PD responds at {pd}",
     "not_bootstrapped": "the cluster of PD {pd} is not bootstrapped: no TiKV store has joined it yet",
-    "store_unreachable": "PD at {pd} answers, but a TiKV store cannot be reached",
-    "timeout": "the cluster of PD {pd} did not answer in time",
+    "store_unreachable": "PD at {pd} responds, but a TiKV store cannot be reached",
+    "timeout": "the cluster of PD {pd} did not respond in time",
 }
 
 Work = Callable[[Calls], Awaitable[list[Result]]]
@@ -217,7 +217,7 @@ class TikvDriver(Driver):
             store = await asyncio.to_thread(directory.replaceable_leader, key, must_be_gone=must_be_gone)
         if store:
             seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
-            self._say(f"store {store} does not answer; waiting up to {seconds:g} s for the election of a new leader")
+            self._say(f"store {store} does not respond; waiting up to {seconds:g} s for the election of a new leader")
         return bool(store)
 
     def _cluster_error(self, failure: Failure) -> ClusterError:

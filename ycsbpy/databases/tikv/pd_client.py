@@ -56,7 +56,7 @@ class PdAnswerError(ClusterError):
     """PD answered with an error. ``name`` is its type in ``pdpb.ErrorType``."""
 
     def __init__(self, method: str, name: str, message: str) -> None:
-        super().__init__(f"PD answers {method} with {name}: {message}")
+        super().__init__(f"PD responded to {method} with {name}: {message}")
         self.name = name
 
 
@@ -147,7 +147,7 @@ class PdClient:
                 request.header.cluster_id = self.cluster_id
                 answer: Any = self._unary(calls, leader, f"/{service}/{method}", request, answer_class, seconds)
             except grpc.RpcError as error:
-                text = f"PD's leader at {leader} does not answer {method}: {self._text(error)}"
+                text = f"PD's leader at {leader} does not respond to {method}: {self._text(error)}"
                 if getattr(error, "code", lambda: None)() is grpc.StatusCode.UNIMPLEMENTED:
                     raise UnimplementedError(text) from None
                 self.forget_leader()
@@ -188,7 +188,7 @@ class PdClient:
                 # Next time, ask the member that answered first, because each member that does not answer costs time.
                 self._endpoints = list(dict.fromkeys([endpoint, *endpoints, *known]))
                 return self._leader
-        raise ClusterError(f"no PD answers at {', '.join(endpoints)}: {'; '.join(problems)}")
+        raise ClusterError(f"no PD responds at {', '.join(endpoints)}: {'; '.join(problems)}")
 
     def forget_leader(self) -> None:
         """Look up the leader again at the next call, because it did not answer."""

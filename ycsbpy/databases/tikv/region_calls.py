@@ -56,7 +56,7 @@ _LATE_S = 1.0
 """PD is asked for a new leader after this time without an answer, and again after each further such time."""
 _WRITE_S = 4.0
 """A write waits for its answer at least this long, even if another store leads the Region by now."""
-_SILENT = Failure("store_silent", Proof.NOTHING, "the store did not answer, and another one leads by now")
+_SILENT = Failure("store_silent", Proof.NOTHING, "the store did not respond, and another one is now the leader")
 _GROUP = 512
 """The maximum number of keys in one request."""
 _GROUP_BYTES = 2**20

@@ -101,7 +101,7 @@ class PdLink:
                 else:
                     return
             if self._clock.now_ns() >= deadline_ns:
-                raise ClusterError(f"no PD answers at {', '.join(self._endpoints)}: {reason}")
+                raise ClusterError(f"no PD responds at {', '.join(self._endpoints)}: {reason}")
             await asyncio.sleep(RETRY_S)
 
     async def _connect_to(self, endpoint: str) -> None:
@@ -138,7 +138,7 @@ class PdLink:
             except aio.AioRpcError as error:
                 log.warning("%s: %s %s", method, error.code().name, error.details())
                 if self._clock.now_ns() >= deadline_ns or error.code() is grpc.StatusCode.FAILED_PRECONDITION:
-                    raise ClusterError(f"PD does not answer {method}: {error.details()}") from None
+                    raise ClusterError(f"PD does not respond to {method}: {error.details()}") from None
                 self._reconnect = True
                 await asyncio.sleep(RETRY_S)
 
@@ -152,7 +152,7 @@ class PdLink:
             data = await stream.read()
         except aio.AioRpcError as error:
             self._reconnect = True
-            raise ClusterError(f"PD does not answer Tso: {error.details()}") from None
+            raise ClusterError(f"PD does not respond to Tso: {error.details()}") from None
         finally:
             stream.cancel()
         if data is aio.EOF:

@@ -45,7 +45,7 @@ def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, 
         ended, problems = run_through(front, old, tmp_path / "run.json", table=table, engine=engine, **PATIENT, **pool)
         assert ended.unknown == 0
         assert 1 <= ended.failed <= 2 * CLIENTS
-        assert f'redis at 127.0.0.1:{front.port} answered "READONLY' in problems["Connections renewed"]
+        assert f'redis at 127.0.0.1:{front.port} returned "READONLY' in problems["Connections renewed"]
         assert "Connections lost" not in problems
         assert "cmdstat_hdel" in new.cli("info", "commandstats"), "the run deletes the note about itself"
 
@@ -82,7 +82,7 @@ def test_a_server_that_stays_read_only_gets_few_new_connections(server, table, e
         )
     assert (ended.unknown, ended.ok + ended.failed) == (0, 400)
     assert ended.failed > 250
-    assert f"at 127.0.0.1:{front.port} answered" in problems["Connections renewed"]
+    assert f"at 127.0.0.1:{front.port} returned" in problems["Connections renewed"]
     assert "Connections lost" not in problems
     assert 2 * CLIENTS < front.connections < ended.failed / 3
 

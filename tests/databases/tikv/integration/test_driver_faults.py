@@ -404,7 +404,7 @@ async def failure_to_open(driver: TikvDriver) -> str:
 
 def test_no_pd(name: str) -> None:
     async def test() -> None:
-        assert (await failure_to_open(made(name, "127.0.0.1:1"))).startswith("no PD answers at 127.0.0.1:1")
+        assert (await failure_to_open(made(name, "127.0.0.1:1"))).startswith("no PD responds at 127.0.0.1:1")
 
     run(test())
 
@@ -416,7 +416,7 @@ def test_a_pd_that_says_nothing(name: str, monkeypatch: pytest.MonkeyPatch) -> N
         with socket.create_server(("127.0.0.1", 0)) as server:  # the system accepts, nobody answers
             pd = f"127.0.0.1:{server.getsockname()[1]}"
             line = await failure_to_open(made(name, pd))
-        assert line.startswith((f"the cluster of PD {pd} did not answer in time", f"no PD answers at {pd}"))
+        assert line.startswith((f"the cluster of PD {pd} did not respond in time", f"no PD responds at {pd}"))
 
     run(test())
 
@@ -429,7 +429,7 @@ def test_a_leader_of_pd_that_cannot_be_reached() -> None:
             cluster._pd_ports.append(1)
             cluster.pd_leader = 1
             line = await failure_to_open(made("python", cluster.pd))
-        assert line.startswith("PD's leader at 127.0.0.1:1 does not answer GetMembers: ")
+        assert line.startswith("PD's leader at 127.0.0.1:1 does not respond to GetMembers: ")
 
     run(test())
 
@@ -450,7 +450,7 @@ def test_a_cluster_whose_store_is_gone(name: str, monkeypatch: pytest.MonkeyPatc
         async with ScriptedCluster() as cluster:
             await cluster.relays[1].stop()
             line = await failure_to_open(made(name, cluster.pd, tikv_timeout=2))
-            assert line.startswith(f"PD at {cluster.pd} answers, but a TiKV store cannot be reached")
+            assert line.startswith(f"PD at {cluster.pd} responds, but a TiKV store cannot be reached")
 
     run(test())
 

@@ -119,7 +119,7 @@ def test_a_pd_that_cannot_be_used_is_one_line_that_says_why(certificates: Path, 
         made = secured(certificates, mutual=True, pd_is=server) if server else ScriptedCluster()
         async with made as cluster:
             line = await refused(cluster, name, **{each: certificates / f"{file}.pem" for each, file in files.items()})
-            assert re.fullmatch(rf"no PD answers at {cluster.pd}: ({cluster.pd}: )?{words}", line), line
+            assert re.fullmatch(rf"no PD responds at {cluster.pd}: ({cluster.pd}: )?{words}", line), line
 
     run(test())
 
@@ -141,7 +141,7 @@ def test_a_store_that_cannot_be_used_is_one_line_that_says_why(
     async def test() -> None:
         async with secured(certificates, mutual=False, stores_are=server) as cluster:
             line = await refused(cluster, name, ca=certificates / "ca.pem")
-            start = f"PD at {cluster.pd} answers, but a TiKV store cannot be reached: "
+            start = f"PD at {cluster.pd} responds, but a TiKV store cannot be reached: "
             assert re.fullmatch(rf"{start}127\.0\.0\.1:\d+: {words}", line), line
 
     run(test())

@@ -112,7 +112,10 @@ def test_what_a_store_says_of_split_regions_is_understood() -> None:
 
 @pytest.mark.parametrize(
     ("name", "words"),
-    [("other", "keyspace other: PD answers LoadKeyspace with ENTRY_NOT_FOUND"), ("disabled", "keyspace disabled is")],
+    [
+        ("other", "keyspace other: PD responded to LoadKeyspace with ENTRY_NOT_FOUND"),
+        ("disabled", "keyspace disabled is"),
+    ],
 )
 def test_a_keyspace_that_cannot_be_used_is_one_line(name: str, words: str) -> None:
     async def test() -> None:

@@ -105,7 +105,7 @@ FAULTS = {
 @pytest.mark.parametrize("fault", FAULTS)
 def test_what_pd_or_the_client_refuses_is_one_line(secured: RealCluster, certificates: Path, fault: str) -> None:
     files, words = FAULTS[fault]
-    line = f"ycsbpy: no PD answers: {secured.pd_address}: {words}\n"
+    line = f"ycsbpy: no PD responds: {secured.pd_address}: {words}\n"
     for driver in ("native", "python") if HAS_TLS else ("python",):
         done = ycsbpy("load", "-P", "workloada", *on(secured, certificates, driver, **files))
         assert (done.returncode, done.stderr) == (4, line)
@@ -115,7 +115,8 @@ def test_what_pd_or_the_client_refuses_is_one_line(secured: RealCluster, certifi
 
 def test_a_client_without_tls_is_one_line(secured: RealCluster) -> None:
     line = (
-        f"ycsbpy: no PD answers: {secured.pd_address}: it closed the connection; perhaps it needs TLS (tikv.ca, --ca)\n"
+        f"ycsbpy: no PD responds: {secured.pd_address}: "
+        "it closed the connection; perhaps it needs TLS (tikv.ca, --ca)\n"
     )
     load = ["load", "-P", "workloada", "-p", f"tikv.pd={secured.pd_address}"]
     for words in (load, ["top", "--pd", secured.pd_address]):

@@ -87,7 +87,7 @@ class Timestamps:
             except (ClusterError, grpc.aio.AioRpcError, grpc.aio.UsageError, asyncio.InvalidStateError) as error:
                 self._problem = str(getattr(error, "details", lambda: None)() or error)
             except TimeoutError:
-                self._problem = "PD did not answer in time"
+                self._problem = "PD did not respond in time"
             else:
                 for timestamp, waiter in enumerate(group, last - len(group) + 1):
                     if not waiter.done():
