@@ -31,6 +31,7 @@ Context = aio.ServicerContext[bytes, bytes]
 UnaryHandler = Callable[[bytes, Context], Awaitable[bytes]]
 StreamHandler = Callable[[AsyncIterator[bytes], Context], Awaitable[None]]
 
+_MAX_PENDING_CALLS = 1_000_000
 MESSAGE_BYTES = 256 << 20
 """Maximum size of a message that a server accepts. TiKV has no limit; clients send much smaller ones."""
 
@@ -82,6 +83,9 @@ def server_options() -> list[tuple[str, int]]:
     return [
         ("grpc.so_reuseport", 0),
         ("grpc.max_receive_message_length", MESSAGE_BYTES),
+        # By default, gRPC cancels calls at random if over 1,000 wait for the event loop.
+        ("grpc.server.max_pending_requests", _MAX_PENDING_CALLS),
+        ("grpc.server.max_pending_requests_hard_limit", _MAX_PENDING_CALLS),
         ("grpc.max_send_message_length", -1),
         ("grpc.max_concurrent_streams", 1024),
         ("grpc.keepalive_time_ms", 10_000),
