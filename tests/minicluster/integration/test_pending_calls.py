@@ -4,15 +4,14 @@ import asyncio
 
 import grpc
 
-from ycsbpy.minicluster.rpc import server_options
+from ycsbpy.minicluster.rpc import channel_options, server_options
 
 CONNECTIONS, CALLS = 4, 1000
 """By default, gRPC begins to cancel calls when 1,000 are pending, and cancels all beyond 3,000."""
 
 
 async def successful_calls(port):
-    options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
-    async with grpc.aio.insecure_channel(f"127.0.0.1:{port}", options) as channel:
+    async with grpc.aio.insecure_channel(f"127.0.0.1:{port}", channel_options()) as channel:
         call = channel.unary_unary("/test/Echo")
         responses = await asyncio.gather(*(call(b"x", timeout=120) for _ in range(CALLS)), return_exceptions=True)
     return responses.count(b"x")
