@@ -25,7 +25,7 @@ COMPLETE = "all replicas are complete"
 PD_ANSWERS = "PD responds again"
 """The text of the event for this."""
 _EARLIER_PD_ANSWERS = "PD answers again"
-"""The same event in the stored reports of 0.6.0 and earlier, which ``merge`` reads."""
+"""The text of ``PD_ANSWERS`` in reports of 0.6.0 and earlier. ``merge`` can still read such reports."""
 BACK = 0.95
 """The rate is back when it reaches this share of the rate before the fault."""
 _BEFORE = 30

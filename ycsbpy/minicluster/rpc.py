@@ -83,7 +83,7 @@ def server_options() -> list[tuple[str, int]]:
     return [
         ("grpc.so_reuseport", 0),
         ("grpc.max_receive_message_length", MESSAGE_BYTES),
-        # By default, gRPC cancels calls at random if over 1,000 wait for the event loop.
+        # By default, gRPC cancels calls at random when more than 1,000 calls are queued.
         ("grpc.server.max_pending_requests", _MAX_PENDING_CALLS),
         ("grpc.server.max_pending_requests_hard_limit", _MAX_PENDING_CALLS),
         ("grpc.max_send_message_length", -1),

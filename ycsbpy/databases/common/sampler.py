@@ -81,7 +81,7 @@ class _Period:
 
 class Sampler:
     """Calls ``look`` about every ``pause_s`` seconds. Whatever that raises only costs a sample. ``close`` is called
-    at the end. No pause is shorter than ``min_pause_s``, which is for servers that cache what ``look`` reads."""
+    at the end. ``min_pause_s`` is the shortest pause between two samples, so that a server's cache can expire."""
 
     def __init__(
         self,

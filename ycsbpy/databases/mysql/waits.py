@@ -30,8 +30,8 @@ __all__ = ["SESSIONS", "look_of", "mysql_sampler"]
 
 _PAUSE_S = 0.25
 _MIN_PAUSE_S = 0.105
-"""InnoDB refreshes its tables of transactions and locks only if nobody has read them for 0.1 s. An earlier sample would
-find a lock's previous holder."""
+"""Keeps the samples of lock holders from being stale. InnoDB caches its tables of transactions and locks, and refreshes
+the cache only after 0.1 s without a read."""
 _MOST_WAITERS = 64
 """InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
 SESSIONS = """SELECT id, command, state, LEFT(info, 300) FROM information_schema.processlist
