@@ -41,6 +41,11 @@ def run(
     return clock.run(run_phase(made, workload, driver, clock, stop=stop)), driver
 
 
+def retries_of_load(retries: Retries, clock: VirtualClock) -> InsertRetries:
+    workload = CoreWorkload.from_config(make_config({"recordcount": 1}), 1)
+    return InsertRetries(PhasePlan(Phase.LOAD, 1, insert_retries=retries), workload, clock)
+
+
 def test_what_went_well_is_not_done_again() -> None:
     """With a limit of 2, go-ycsb makes 9 inserts for 3 records."""
     summary, driver = run({})
@@ -100,7 +105,7 @@ def test_the_operation_lasts_from_the_first_attempt_to_the_last() -> None:
 
 def test_a_stop_ends_the_pauses() -> None:
     clock = VirtualClock()
-    retries = InsertRetries(Retries(1000, 1.0), clock, repeats_lost=True)
+    retries = retries_of_load(Retries(1000, 1.0), clock)
     calls: list[int] = []
 
     async def insert(_op: object) -> Result:
@@ -116,7 +121,7 @@ def test_a_stop_ends_the_pauses() -> None:
 
 def test_retries_without_pauses_leave_room_for_others() -> None:
     clock = VirtualClock()
-    retries = InsertRetries(Retries(1000, 0), clock, repeats_lost=True)
+    retries = retries_of_load(Retries(1000, 0), clock)
     calls: list[int] = []
 
     async def insert(_op: object) -> Result:
@@ -131,13 +136,13 @@ def test_retries_without_pauses_leave_room_for_others() -> None:
 
 def test_only_inserts_are_wrapped() -> None:
     methods = tuple(lambda _op, kind=kind: kind for kind in OpKind)
-    wrapped = InsertRetries(Retries(1, 0), VirtualClock(), repeats_lost=True).coroutines(methods)
+    wrapped = retries_of_load(Retries(1, 0), VirtualClock()).coroutines(methods)
     for kind in OpKind:
         assert (wrapped[kind] is methods[kind]) == (kind not in (OpKind.INSERT, OpKind.BATCH_INSERT))
 
 
 def test_threads_try_again_too() -> None:
-    retries = InsertRetries(Retries(2, 0), VirtualClock(), repeats_lost=True)
+    retries = retries_of_load(Retries(2, 0), VirtualClock())
     answers = iter([Result(Outcome.FAILED, error="no"), Result(Outcome.OK)])
     method = retries.blocking(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
     assert method(NOTHING).outcome is Outcome.OK

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.outages import load_backoff, max_load_outage
 from ycsbpy.config.settings import RunSettings, is_cache
 from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
@@ -49,7 +50,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         threads=job.config.integer("native.threads"),
     )
     if job.command == "load":
-        measured = with_steps(measured, job.workload)
+        measured = with_steps(_with_load_retries(measured, job), job.workload)
     if settings.stages:
         times = due_times(measured)
         assert times is not None
@@ -58,17 +59,15 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
     plans = []
     if records := _loaded_first(job, is_needed=load_first):
-        clients = max(settings.threadcount, 16)
-        plans.append(
-            PhasePlan(
-                phase=Phase.LOAD,
-                count=records,
-                clients=clients,
-                insert_retries=measured.insert_retries,
-                give_up_after=measured.give_up_after,
-                engine="python" if measured.engine == "python" else "auto",
-            )
+        load = PhasePlan(
+            phase=Phase.LOAD,
+            count=records,
+            clients=max(settings.threadcount, 16),
+            insert_retries=measured.insert_retries,
+            give_up_after=measured.give_up_after,
+            engine="python" if measured.engine == "python" else "auto",
         )
+        plans.append(_with_load_retries(load, job))
     if settings.warmup_seconds:
         warmup = replace(measured, phase=Phase.WARMUP, count=None, seconds=settings.warmup_seconds, interval=0.0)
         rates = (max(stage.start, stage.end) for stage in settings.stages)
@@ -76,6 +75,11 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         plans.append(replace(warmup, objectives=(), stages=(), target=target))
     plans.append(measured)
     return plans
+
+
+def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
+    retries = replace(plan.insert_retries, backoff=load_backoff(job.config))
+    return replace(plan, insert_retries=retries, max_outage=max_load_outage(job.config))
 
 
 def with_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:

@@ -38,14 +38,15 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     A stop wakes the clients that wait for their next operation. A second stop also cancels the operations in flight.
     """
     plan = phase.plan
-    methods = with_inner_times(method_table(driver, phase.workload), phase)
+    driver_methods = with_inner_times(method_table(driver, phase.workload), phase)
     with counting_clients(plan.all_clients or plan.clients):
-        methods = with_own_calls(methods, driver, phase.workload, plan.phase)
+        methods = with_own_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), StepCall):
             phase.tallies[phase.workload.kind_names[kind]] = step.tally
     if phase.retries is not None:
-        methods = phase.retries.coroutines(methods)
+        own_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
+        methods = phase.retries.coroutines(methods, own_kinds)
     clients = _Clients(phase, methods)
     tasks = [clients.start(number) for number in plan.shard.numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None

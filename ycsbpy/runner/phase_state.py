@@ -13,7 +13,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
 from ycsbpy.measure.mistakes import MistakeResult
-from ycsbpy.ops import OpKind, Outcome, Phase, Result
+from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
 from ycsbpy.runner.dispenser import Dispenser
 from ycsbpy.runner.pacing import Schedule, due_times
@@ -96,8 +96,8 @@ class PhaseState:
         """What the calls of a scenario's operations have done, by their names."""
         self.scenario_clients: list[Client] = []
         self.retries: InsertRetries | None = None
-        if plan.insert_retries.limit:
-            self.retries = InsertRetries(plan.insert_retries, clock, repeats_lost=plan.phase == Phase.LOAD)
+        if plan.insert_retries.limit or plan.insert_retries.backoff:
+            self.retries = InsertRetries(plan, workload, clock, deadline)
 
     def draw_in_python(self, workload: Workload) -> None:
         """Let clients in Python take their operations from this workload."""

@@ -338,7 +338,7 @@ class _PhaseRun:
             errors=state.errors.counts(),
             integrity_violations=state.checks.violations,
             integrity_example=state.checks.violation_example,
-            attempts=attempts if state.retries is None else state.retries.attempts(ended.done),
+            attempts=attempts if state.retries is None else state.retries.attempts(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._times.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
             records_by_kind=self._records_by_kind(),
@@ -352,7 +352,7 @@ class _PhaseRun:
         return replace(self._counts(), series=collector.series(), inner=collector.inner(), windows=collector.windows)
 
     def _summary(self, result: ClientsResult) -> Summary:
-        counts = self._all_counts()
+        counts, retries = self._all_counts(), self._state.retries
         accounting = replace(counts.accounting, **self._dispenser.not_begun()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
@@ -362,7 +362,7 @@ class _PhaseRun:
             scheduled_ns=self._scheduled_ns() if self._has_own_times() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
-            attempts=result.attempts if self._state.retries is None else counts.attempts,
+            attempts=result.attempts if retries is None else retries.attempts(accounting.done, result.attempts),
             client_load=result.client_load,
             short_batch=self._short_batch(),
             stores={} if self._counting is None else self._counting.addresses(),

@@ -28,6 +28,8 @@ class Retries:
 
     limit: int = 0
     interval: float = 3.0
+    backoff: tuple[float, ...] = ()
+    """For a load without a ``limit``: the pauses before the retries of transient errors. The last pause repeats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +88,8 @@ class PhasePlan:
     """With ``finds_all``: whether the phase ends early if no operation finds its record."""
     begins_empty: bool = False
     """Whether the records were missing before the run, so that it can find only those that it inserts."""
+    max_outage: float | None = None
+    """Replaces ``give_up_after`` once an operation has succeeded, unless a load has had a permanent error."""
 
     def summary(self, counts: PhaseCounts) -> Summary:
         """The summary of a phase that has followed this plan."""

@@ -1,9 +1,13 @@
-"""Retries failed inserts, as configured by YCSB's properties ``core_workload_insertion_retry_*``.
+"""Retries failed operations of clients in Python.
 
-go-ycsb has the same properties, but repeats the successful inserts. A load also retries an insert of unknown outcome:
-it writes the same record again, and no other operation changes the record. A run does not. After the second attempt is
-acknowledged, another client may change the record, and the first attempt could arrive later and overwrite that change.
-If an attempt of unknown outcome is followed by a failure, the outcome of the insert is ``UNKNOWN``.
+By default, only a load retries. It retries transient errors with a backoff, until the phase gives up (``run_monitor``).
+The native engine gets the same errors and pauses as data.
+
+YCSB's ``core_workload_insertion_retry_limit`` replaces that default: inserts are retried after any error, in runs too.
+A load also retries an insert of unknown outcome: it writes the same record again, and no other operation changes the
+record. A run does not. After the second attempt is acknowledged, another client may change the record, and the first
+attempt could arrive later and overwrite that change. If an attempt of unknown outcome is followed by a failure, the
+outcome of the insert is ``UNKNOWN``.
 
 The report counts an insert as one operation, from the first attempt to the last, including pauses. Attempts are counted
 separately.
@@ -18,97 +22,118 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.drivers.transient_errors import TRANSIENT, TRANSIENT_FROM_START
 from ycsbpy.measure.summary import Attempts
-from ycsbpy.ops import Operation, OpKind, Outcome, Result
+from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
+from ycsbpy.runner.calls import checked
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
 
     from ycsbpy.clock import Clock
     from ycsbpy.runner.calls import Methods
-    from ycsbpy.runner.plan import Retries
+    from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.workload.base import Workload
 
 __all__ = ["InsertRetries"]
 
 _INSERTS = (OpKind.INSERT, OpKind.BATCH_INSERT)
+_FAILURES = (Outcome.FAILED, Outcome.UNKNOWN)
 
 
 class InsertRetries:
-    """Adds retries to the inserts of a phase and counts them. ``repeats_lost`` also retries after unknown outcomes."""
+    """Adds retries to the operations of a phase and counts them."""
 
-    def __init__(self, retries: Retries, clock: Clock, *, repeats_lost: bool) -> None:
-        self._again_after = (Outcome.FAILED, Outcome.UNKNOWN) if repeats_lost else (Outcome.FAILED,)
-        self._is_load = repeats_lost
-        self._limit = retries.limit
-        self._interval_ns = round(retries.interval * NS_PER_SECOND)
+    def __init__(self, plan: PhasePlan, workload: Workload, clock: Clock, deadline_ns: int | None = None) -> None:
+        self._is_load = plan.phase == Phase.LOAD
+        self._limit = plan.insert_retries.limit
+        self._pauses_s = plan.insert_retries.backoff or (plan.insert_retries.interval,)
+        self._workload = workload
+        self._own_kinds: Collection[int] = ()
+        self._transient = TRANSIENT_FROM_START
         self._clock = clock
+        self._deadline_ns = deadline_ns
         self._lock = threading.Lock()
         self._again = 0
         self._failed: Counter[str] = Counter()
         self.stopped = threading.Event()
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
-    def attempts(self, operations: int) -> Attempts:
-        """Return the number of requests of a phase with ``operations`` operations, retries included."""
-        return Attempts(operations + self._again, dict(self._failed))
+    def attempts(self, operations: int, in_engine: Attempts | None) -> Attempts | None:
+        """Return the requests of a phase with ``operations`` operations, retries included. ``in_engine`` is the count
+        of an engine that has sent the requests."""
+        if not self._limit and not self._failed:
+            return in_engine
+        return (in_engine or Attempts(operations + self._again)) + Attempts(0, dict(self._failed))
 
-    def coroutines(self, methods: Methods) -> Methods:
-        """Return the methods with retries of inserts, for calls that are coroutines."""
+    def coroutines(self, methods: Methods, own_kinds: Collection[int] = ()) -> Methods:
+        """Return the methods with retries, for coroutines. ``own_kinds`` are those of the workload's own calls."""
+        self._own_kinds = own_kinds
         return self._wrap_methods(methods, self._coroutine)
 
     def blocking(self, methods: Methods) -> Methods:
-        """Return the methods with retries of inserts, for blocking calls."""
+        """Return the methods with retries, for blocking calls."""
         return self._wrap_methods(methods, self._blocking)
 
     def _wrap_methods(self, methods: Methods, wrap: Callable[[Callable[[Operation], Any]], Any]) -> Methods:
+        if not self._limit:
+            return tuple(map(wrap, methods))
         inserts = (*_INSERTS, *range(len(OpKind), len(methods))) if self._is_load else _INSERTS  # also own load steps
         return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 
     def _coroutine(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         async def inserted(op: Operation) -> Result:
-            result: Result = await insert(op)
-            lost = result.outcome is Outcome.UNKNOWN
-            for _ in range(self._limit):
-                if not self._tries_again(result):
-                    break
+            result, retries, lost = checked(await insert(op)), 0, False
+            while self._should_retry(op, result, retries):
                 await asyncio.sleep(0)  # other tasks get their turn even without a pause
-                await self._clock.sleep_until_ns(self._clock.now_ns() + self._pause_ns())
+                await self._clock.sleep_until_ns(self._clock.now_ns() + round(self._pause_s(retries) * NS_PER_SECOND))
                 if self.stopped.is_set():
                     break
-                result = await insert(op)
+                retries, lost = retries + 1, lost or result.outcome is Outcome.UNKNOWN
+                result = checked(await insert(op))
                 self._count()
-                lost = lost or result.outcome is Outcome.UNKNOWN
             return _final_result(result, lost=lost)
 
         return inserted
 
     def _blocking(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         def inserted(op: Operation) -> Result:
-            result: Result = insert(op)
-            lost = result.outcome is Outcome.UNKNOWN
-            for _ in range(self._limit):
-                if not self._tries_again(result) or self.stopped.wait(self._pause_ns() / NS_PER_SECOND):
-                    break
-                result = insert(op)
+            result, retries, lost = checked(insert(op)), 0, False
+            while self._should_retry(op, result, retries) and not self.stopped.wait(self._pause_s(retries)):
+                retries, lost = retries + 1, lost or result.outcome is Outcome.UNKNOWN
+                result = checked(insert(op))
                 self._count()
-                lost = lost or result.outcome is Outcome.UNKNOWN
             return _final_result(result, lost=lost)
 
         return inserted
 
-    def _tries_again(self, result: Result) -> bool:
-        if result.outcome not in self._again_after or self.stopped.is_set():
+    def _should_retry(self, op: Operation, result: Result, retries: int) -> bool:
+        if result.outcome not in _FAILURES:
+            self._transient = TRANSIENT
+            return False
+        if self._limit:
+            may_retry = retries < self._limit and (self._is_load or result.outcome is Outcome.FAILED)
+        else:
+            has_time = self._deadline_ns is None or self._clock.now_ns() < self._deadline_ns
+            may_retry = has_time and str(result.error) in self._transient and self._is_safe_to_retry(op, result)
+        if not may_retry or self.stopped.is_set():
             return False
         with self._lock:
             self._failed[str(result.error or "unnamed")] += 1
         return True
 
+    def _is_safe_to_retry(self, op: Operation, result: Result) -> bool:
+        if op.kind in self._own_kinds:
+            return self._workload._ycsbpy_is_safe_to_retry(op, result)  # noqa: SLF001  ours
+        return result.outcome is Outcome.FAILED or op.kind in _INSERTS
+
     def _count(self) -> None:
         with self._lock:
             self._again += 1
 
-    def _pause_ns(self) -> int:
-        return round(self._interval_ns * (0.8 + 0.4 * random.random()))  # noqa: S311  clients should not retry all at once
+    def _pause_s(self, retries: int) -> float:
+        pause_s = self._pauses_s[min(retries, len(self._pauses_s) - 1)]
+        return pause_s * (0.8 + 0.4 * random.random())  # noqa: S311  clients should not retry all at once
 
 
 def _final_result(result: Result, *, lost: bool) -> Result:

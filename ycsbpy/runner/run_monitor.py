@@ -15,6 +15,7 @@ from ycsbpy.runner.mistake_watch import MistakeWatch
 from ycsbpy.runner.run_problems import (
     ENOUGH_FAILURES,
     failed_operations,
+    give_up_seconds,
     misses_of_empty_table,
     missing_records,
     suspected_mistakes,
@@ -97,7 +98,7 @@ class Watch:
             self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
         self._measure_standstill(now_ns, ended, begun)
         self._stores.update(now_ns, [*self._probed_stores(), *lost])
-        limit_ns = self._plan.give_up_after * NS_PER_SECOND
+        limit_ns = give_up_seconds(self._plan, ended, errors) * NS_PER_SECOND
         if self._stop.reason == INTERRUPT:
             limit_ns = min(limit_ns or PATIENCE_NS, PATIENCE_NS)
         if limit_ns and self._in_vain_ns >= limit_ns:

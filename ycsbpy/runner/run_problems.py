@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
+from ycsbpy.drivers.transient_errors import TRANSIENT
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows
 from ycsbpy.measure.count_types import WAITING_SHARE
@@ -55,6 +56,7 @@ __all__ = [
     "commonest_error",
     "cpu_advice",
     "failed_operations",
+    "give_up_seconds",
     "misses_of_empty_table",
     "missing_records",
     "mistakes_of",
@@ -303,6 +305,14 @@ def _wrong_data(summary: Summary) -> Problem | None:
     return make_problem(Kind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 
+def give_up_seconds(plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount]) -> float:
+    """How long a phase with these results goes on without a successful operation; 0 for no limit."""
+    has_permanent_error = any(one.error not in TRANSIENT and one.error != INTERRUPTED for one in errors)
+    if plan.max_outage is None or not ended.ok + ended.not_found or (plan.phase == Phase.LOAD and has_permanent_error):
+        return plan.give_up_after
+    return plan.max_outage
+
+
 def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Problem | None:
     """Return a problem if the phase ended before it was complete."""
     ended = summary.accounting
@@ -314,7 +324,7 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
         symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
         causes = [problem for problem in seen if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else most_frequent(summary.errors, summary.calls)
-        text = f"nothing succeeded for {plan.give_up_after:g} s{why}"
+        text = f"nothing succeeded for {give_up_seconds(plan, ended, summary.errors):g} s{why}"
         return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by == INCOMPLETE_STEP:
         text = (

@@ -169,6 +169,11 @@ class Workload(ABC):
         """The records in the successful operations so far, if the workload forms its own blocks."""
         return {}
 
+    def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
+        """Whether a load may repeat one of the ``own_calls`` after a transient error. Even a failed call may have
+        been applied in part."""
+        return False
+
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
         """Give the values other bytes from now on, and change nothing else. At first, this seed is 0."""
 

@@ -1,0 +1,30 @@
+"""How long a load or a run waits for a database that has stopped responding."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ycsbpy.config.config import Config
+
+__all__ = ["load_backoff", "max_load_outage"]
+
+_BACKOFF_S = (0.05, 0.1, 0.2, 0.4, 0.8)
+_MAX_LOAD_OUTAGE_S = 600.0
+
+
+def load_backoff(config: Config) -> tuple[float, ...]:
+    """The seconds before each retry of a transient error in a load; the last value repeats. Empty if the user has set a
+    number of retries, and under the name go-ycsb."""
+    if config.as_go_ycsb or config.was_set("core_workload_insertion_retry_limit"):
+        return ()
+    if config.was_set("core_workload_insertion_retry_interval"):
+        return (config.number("core_workload_insertion_retry_interval"),)
+    return _BACKOFF_S
+
+
+def max_load_outage(config: Config) -> float:
+    """The seconds without progress after which a load gives up on a database that has responded; 0 for never."""
+    if load_backoff(config) and not config.was_set("giveupafter"):
+        return _MAX_LOAD_OUTAGE_S
+    return config.number("giveupafter")

@@ -1,0 +1,47 @@
+"""The errors that a load retries, by their names in ``Result.error``. All other errors are permanent."""
+
+from __future__ import annotations
+
+from ycsbpy.drivers.access import CONFLICTS
+
+__all__ = ["TRANSIENT", "TRANSIENT_FROM_START"]
+
+TRANSIENT_FROM_START = CONFLICTS | {
+    "connection_lost", "timeout",
+    # MySQL and TiDB
+    "lock_deadlock", "lock_wait_timeout", "query_interrupted", "mysql_8002", "mysql_8005", "mysql_8022", "mysql_8028",
+    "pd_timeout", "region_unavailable", "resolve_lock_timeout", "schema_changed", "schema_out_of_date", "tikv_busy",
+    "tikv_timeout",
+    # PostgreSQL
+    "deadlock_detected", "lock_not_available", "serialization", "statement_completion_unknown",
+    # Redis
+    "busy", "loading", "tryagain",
+    # TiKV, whose drivers have retried most of these until the operation's timeout
+    "commit_ts_expired", "deadline_exceeded", "epoch_not_match", "key_not_in_region", "locked",
+    "max_timestamp_not_synced", "not_leader", "proposal_dropped", "proposal_in_merging_mode", "region_not_found",
+    "region_not_initialized", "request_discarded", "server_is_busy", "stale_command", "undetermined_result",
+}  # fmt: skip
+"""The errors that are retried even before the first successful operation."""
+
+TRANSIENT = TRANSIENT_FROM_START | {
+    "no_connection", "not_sent", "unavailable",
+    # MySQL: a read-only server, and a statement's time limit. TiDB passes on many errors of TiKV as unknown_error.
+    "mysql_1792", "mysql_1836", "option_prevents_statement", "unknown_com_error", "mysql_1969", "unknown_error",
+    # ProxySQL, or TiDB behind a proxy
+    "mysql_8027", "mysql_9001", "mysql_9002", "mysql_9003", "mysql_9004", "mysql_9005",
+    # PostgreSQL
+    "query_canceled", "read_only_sqltransaction",
+    # Redis
+    "clusterdown", "masterdown", "noreplicas", "readonly",
+    # MongoDB
+    "exceeded_time_limit", "failed_to_satisfy_read_preference", "host_unreachable", "interrupted_at_shutdown",
+    "interrupted_due_to_repl_state_change", "network_timeout", "not_primary_no_secondary_ok",
+    "not_primary_or_secondary", "not_writable_primary", "primary_stepped_down", "shutdown_in_progress",
+    "socket_exception", "write_concern_failed", "write_concern_timeout",
+    # TiKV
+    "call_failed", "grpc_cancelled", "grpc_unknown", "is_witness", "mismatch_peer_id", "no_leader", "no_region",
+    "no_timestamp", "pd_error", "pd_unreachable", "recovery_in_progress", "region_error", "store_not_match",
+    "store_silent", "store_unreachable", "txn_aborted",
+}  # fmt: skip
+"""The errors that are retried once an operation has succeeded. Before that, the additional errors point to a wrong
+address or setting, such as a replica, rather than to an outage."""
