@@ -84,6 +84,9 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t batch_size
         KindNumbers recorded_as
         uint8_t absent_as
+        vector[int64_t] backoff_ns
+        vector[string] transient
+        vector[string] transient_from_start
 
     cdef cppclass Plan(PhasePlan):
         ReplicaRead replica_read

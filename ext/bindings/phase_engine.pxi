@@ -36,6 +36,9 @@ cdef class PhaseEngine:
         plan.samples_inner = given.pop("samples_inner", False)
         plan.batch_size = given.pop("batch_size", 1)
         plan.absent_as = given.pop("absent_as", 0)
+        plan.backoff_ns = given.pop("backoff_ns", ())
+        plan.transient = [name.encode() for name in given.pop("transient", ())]
+        plan.transient_from_start = [name.encode() for name in given.pop("transient_from_start", ())]
         recorded_as = given.pop("recorded_as", (0, 1, 2, 3, 4, 5))
         if len(recorded_as) != <Py_ssize_t> plan.recorded_as.size():
             raise ValueError(f"recorded_as: {plan.recorded_as.size()} kinds have a number each")

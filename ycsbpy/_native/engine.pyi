@@ -85,6 +85,8 @@ class PhaseEngine:
     All rows have the kind of the first one. The last operation may have fewer rows.
     - ``recorded_as``: for each kind of operation, the number under which it is recorded.
     - ``absent_as``: the same for a single read of an absent key.
+    - ``backoff_ns``: the pauses before the retries of an operation; the last one repeats. Empty for no retries.
+    - ``transient``, ``transient_from_start``: the errors to retry (``ycsbpy.drivers.transient_errors``).
     """
 
     def connect(self, until_ns: int) -> None:

@@ -149,20 +149,16 @@ class ClientLoop : public LoopThread {
         _operations.add(index);
     }
 
-    /// Record the outcome, and let the client take its next operation.
+    /// Record the outcome, and let the client take its next operation. A load retries a transient error instead.
     void end_operation(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
                        std::string_view detail, std::int64_t now) {
-        const std::uint8_t kind = _plan.recorded_kind(client.op);
-        _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
-        if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
-            record_inner(client, static_cast<std::size_t>(outcome), now);
-        }
-        _ended_ns = now;
         _operations.remove(index);
-        if (outcome == Outcome::failed || outcome == Outcome::unknown) {
-            _errors.add(kind, static_cast<int>(outcome), error, detail);
+        if (outcome < Outcome::failed) [[likely]] {
+            _has_succeeded = true;
+        } else if (should_retry(client, outcome, error, now)) {
+            return schedule_retry(client, index, outcome, error, detail, now);
         }
-        acknowledge_all(client, outcome);
+        record_outcome(client, outcome, error, detail, now);
         client.wait = Wait::nothing;
         ++client.turn;
         take(index);
@@ -381,21 +377,78 @@ class ClientLoop : public LoopThread {
             wait_for_news(client);
             return;
         }
-        ++_begun;
-        client.start_ns = now;
-        if (_plan.paced) {
-            _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
+        if (client.failed_attempts == nullptr) [[likely]] {
+            ++_begun;
+            if (_plan.paced) {
+                _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
+            }
+        } else if (client.batch != nullptr) {
+            client.batch->begin(client.batch->count);
         }
+        client.start_ns = now;
         client.deadline_ns = now + _plan.timeout_ns;
         _operations.add(index);
         self().begin_operation(client, index, now);
     }
 
+    /// The phase has stopped before the client's operation, or its retry, could begin.
     void never_begun(Client& client) {
-        acknowledge_all(client, Outcome::failed);
+        if (const auto failed = client.failed_attempts) {
+            record_outcome(client, failed->outcome, failed->error, failed->detail, loop::now_ns());
+        } else {
+            acknowledge_all(client, Outcome::failed);
+        }
         client.wait = Wait::nothing;
         ++client.turn;
         --_running;
+    }
+
+    // ---- ending operations
+
+    /// Only an insert may be applied twice, because it stores the same record again.
+    [[nodiscard]] bool should_retry(const Client& client, Outcome outcome, std::string_view error,
+                                    std::int64_t now) const {
+        const auto& transient = _has_succeeded ? _plan.transient : _plan.transient_from_start;
+        return !_plan.backoff_ns.empty() && !is_stopped(now) &&
+               (outcome == Outcome::failed || client.op.kind == OpKind::insert) &&
+               std::find(transient.begin(), transient.end(), error) != transient.end();
+    }
+
+    /// The client waits as for an operation that is not yet due.
+    [[gnu::noinline]] void schedule_retry(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
+                                          std::string_view detail, std::int64_t now) {
+        if (client.failed_attempts == nullptr) {
+            client.failed_attempts = std::make_shared<FailedAttempts>();
+            client.failed_attempts->first_start_ns = client.start_ns;
+        }
+        FailedAttempts& failed = *client.failed_attempts;
+        failed.outcome = std::max(failed.outcome, outcome);
+        failed.error = error;
+        failed.detail = detail;
+        _attempts.add(error);
+        const std::int64_t pause_ns = _plan.backoff_ns[std::min(failed.count++, _plan.backoff_ns.size() - 1)];
+        const auto percent = static_cast<std::int64_t>(80 + mix64(static_cast<std::uint64_t>(now) + index) % 41);
+        ++_waiting_due;
+        set_timer(client, index, now + 1 + pause_ns * percent / 100, Wait::due);  // never within this pass
+    }
+
+    void record_outcome(Client& client, Outcome outcome, std::string_view error, std::string_view detail,
+                        std::int64_t now) {
+        if (client.failed_attempts != nullptr) [[unlikely]] {
+            client.start_ns = client.failed_attempts->first_start_ns;
+            outcome = outcome == Outcome::failed ? client.failed_attempts->outcome : outcome;
+            client.failed_attempts.reset();
+        }
+        const std::uint8_t kind = _plan.recorded_kind(client.op);
+        _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
+        if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
+            record_inner(client, static_cast<std::size_t>(outcome), now);
+        }
+        _ended_ns = now;
+        if (outcome == Outcome::failed || outcome == Outcome::unknown) {
+            _errors.add(kind, static_cast<int>(outcome), error, detail);
+        }
+        acknowledge_all(client, outcome);
     }
 
     void acknowledge(const Operation& op, bool is_there) {
@@ -430,6 +483,7 @@ class ClientLoop : public LoopThread {
 
     std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
     std::uint64_t _waiting_due = 0;
+    bool _has_succeeded = false;
     OperationQueue::Reader* _queue = nullptr;  ///< null: the clients draw
     std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to draw
 };

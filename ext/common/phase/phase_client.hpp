@@ -21,6 +21,15 @@ inline constexpr std::size_t kInnerKinds = 2;
 
 struct Batch;
 
+/// The failed attempts of an operation that is being retried.
+struct FailedAttempts {
+    std::size_t count = 0;
+    std::int64_t first_start_ns = 0;
+    Outcome outcome = Outcome::failed;  ///< `unknown` if any attempt may have been applied
+    std::string error;                  ///< of the last attempt, like `detail`
+    std::string detail;
+};
+
 struct PhaseClient {
     Operation op;     ///< for a batch: the operation of its first row
     std::string key;  ///< without the table's prefix
@@ -32,6 +41,7 @@ struct PhaseClient {
     std::uint32_t older = kNoClient;    ///< list of running operations: the one that began before this one
     std::uint32_t younger = kNoClient;  ///< list of running operations: the one that began after this one
     std::shared_ptr<Batch> batch;       ///< only if the client sends batches
+    std::shared_ptr<FailedAttempts> failed_attempts;
 };
 
 /// All clients of a thread. References stay valid when clients are added. Lookup is faster than in a std::deque.

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <string>
+#include <vector>
 
 #include "common/generators/operation.hpp"
 #include "common/generators/rng.hpp"
@@ -45,6 +47,10 @@ struct PhasePlan {
     OperationQueue* queue = nullptr;  ///< has the operations, if Python draws them
     SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none
     bool samples_inner = false;       ///< also record samples of the read and the update inside each read-modify-write
+
+    std::vector<std::int64_t> backoff_ns;           ///< pauses before retries; the last one repeats; empty: no retries
+    std::vector<std::string> transient;             ///< the errors that are retried once an operation has succeeded
+    std::vector<std::string> transient_from_start;  ///< the errors that are retried before that
 
     /// Number of operations of this engine. The last operation of the phase may have fewer rows.
     [[nodiscard]] std::uint64_t operations() const noexcept {
