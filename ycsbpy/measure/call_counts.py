@@ -7,15 +7,28 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
+from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.statement_words import name_in_0_6
 from ycsbpy.measure.windows import added
 
-__all__ = ["BEGINNINGS", "OTHER_STATEMENTS", "CallCounts", "StatementCounts", "reads_rows", "timed_calls"]
+__all__ = [
+    "BEGINNINGS",
+    "OTHER_STATEMENTS",
+    "CallCounts",
+    "StatementCounts",
+    "missing_share",
+    "reads_rows",
+    "rows_not_found",
+    "timed_calls",
+]
 
 OTHER_STATEMENTS = "(all others)"
 """The name of the statements of an operation that has too many different ones."""
 
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
+_MISSING_ROWS = "missing rows"
+"""The event with which a scenario counts a statement that should have found a row."""
+_MAX_MISSING_SHARE = 0.01
 _REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -113,3 +126,20 @@ def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
     a transaction may be sent together with the next one, whose time then includes it."""
     named = counts.key_calls or counts.statements
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}
+
+
+def missing_share(calls: Mapping[str, CallCounts]) -> float:
+    """The share of a phase's statements that the scenario has counted as ``missing rows``."""
+    missing = sum(counts.events.get(_MISSING_ROWS, 0) for counts in calls.values())
+    return missing / max(1, missing, sum(counts.calls for counts in calls.values()))
+
+
+def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
+    """Warn if so many statements found no row that the phase has measured other work than intended."""
+    if (share := missing_share(calls)) <= _MAX_MISSING_SHARE:
+        return None
+    return make_problem(
+        Kind.ROWS_NOT_FOUND,
+        f"{share:.0%} of the statements found no row, so the server did less work; the IDs have gaps, or this run or "
+        "an earlier one deleted rows",
+    )

@@ -42,6 +42,7 @@ class Kind(StrEnum):
     LOAD_INCOMPLETE = "load_incomplete", "The load ended before all its records or steps were written."
     RECORDS_NOT_FOUND = "records_not_found", "More operations found no record than allowmisses allows, by default 1 %."
     NOTHING_FOUND = "nothing_found", "An operation of a scenario only reads, and never found anything."
+    ROWS_NOT_FOUND = "rows_not_found", "Over 1 % of a scenario's statements were counted as missing rows."
     OPERATIONS_FAILED = "operations_failed", "More operations failed than --allow-errors allows."
     OUTCOME_UNKNOWN = "outcome_unknown", "More writes got no response than --allow-errors allows."
     NO_ANSWERS = "no_answers", "For a second or more, operations waited and none got a response.", "No responses"
