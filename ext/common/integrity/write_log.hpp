@@ -105,7 +105,7 @@ class WriteLog {
             remove_old(part);
             others.insert(others.end(), part.others.begin(), part.others.end());
             if (!part.records.empty()) {
-                records = std::max(records, (part.records.size() - 1) * kParts + i + 1);
+                records = std::max<std::uint64_t>(records, (part.records.size() - 1) * kParts + i + 1);
             }
         }
         std::ranges::stable_sort(others, {}, &OtherWrite::record);

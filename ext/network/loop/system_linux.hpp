@@ -56,10 +56,10 @@ class Poller {
         if (_has_pwait2) {  // has a resolution of nanoseconds; epoll_wait only of milliseconds
             const timespec timeout{timeout_ns / 1'000'000'000, timeout_ns % 1'000'000'000};
             const auto count = ::syscall(SYS_epoll_pwait2, _fd.get(), room, size, &timeout, nullptr, 0);
-            if (count >= 0 || errno != ENOSYS) {
+            if (count >= 0 || errno == EINTR) {
                 return static_cast<int>(count);
             }
-            _has_pwait2 = false;
+            _has_pwait2 = false;  // an old kernel lacks the call, or a seccomp profile forbids it
         }
 #endif
         return epoll_wait(_fd.get(), room, size, static_cast<int>(timeout_ns / 1'000'000));
