@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any
 
@@ -77,6 +78,15 @@ def test_a_second_in_which_nothing_succeeded_has_a_rate_and_no_latency() -> None
     proof = failed()
     proof.steps[0].facts["during"] = facts
     assert '"y":[10,0,10]' in walk_report(proof)
+
+
+@pytest.mark.parametrize("windows", [(), (Window(0, 10**9), Window(10**9, 2 * 10**9))])
+def test_the_chart_of_regions_is_shown_once(windows: tuple[Window, ...]) -> None:
+    proof = failed()
+    first = Sample.of(GOOD)
+    proof.timeline.add(replace(first, stores=tuple(replace(store, regions=9) for store in first.stores)))
+    proof.steps[0].facts["during"] = during(windows, planned=3, failed=3)
+    assert walk_report(proof).count('"Region replicas per store"') == 1
 
 
 def test_the_part_of_a_second_at_the_end_stands_beside_no_whole_second() -> None:

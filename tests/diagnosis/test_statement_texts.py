@@ -5,6 +5,7 @@ import re
 from dataclasses import replace
 
 import pytest
+import reportkit
 from planted_causes import recorded
 
 from ycsbpy.diagnosis.calls import Call, subject_of
@@ -12,7 +13,9 @@ from ycsbpy.diagnosis.conclusion import diagnose_again
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.problems import Cause
-from ycsbpy.report.page.why_section import why_section
+from ycsbpy.report.document import Document
+from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.page.why_section import sessions_section, why_section
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.why import where_time_went, why_lines
 from ycsbpy.runner.client_estimate import _needs_diagnosis
@@ -91,7 +94,7 @@ def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     subject = replace(subject_in(summary.diagnosis), text="SELECT '<b>'")
     page = why_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
     assert "<code>SELECT &#x27;&lt;b&gt;&#x27;</code>" in page
-    (panel,) = json.loads(re.search(r'json">(.*?)</script>', page)[1])["panels"]
+    (panel,) = json.loads(re.search(r'json">(.*?)</script>', sessions_section(summary))[1])["panels"]
     assert panel["stacked"]
     assert max(panel["lines"], key=lambda line: line["whole"])["name"] == "locks on rows"
 
@@ -134,3 +137,9 @@ def test_on_a_busy_machine_the_only_statement_is_named_if_the_server_works_long(
     busy = replace(summary.findings[0], rule="other_programs")
     summary = replace(summary, diagnosis=replace(summary.diagnosis, breakdowns=(time,), findings=(busy,)))
     assert bool(where_time_went(summary).statement) == is_named
+
+
+def test_throughput_and_latency_come_before_the_chart_of_sessions():
+    run = replace(reportkit.summary(6), diagnosis=diagnosed(ONE_BRANCH).diagnosis)
+    page = run_report(Document("run", "pg", "", 0, {}, {}, {}, {}, (run,)))
+    assert page.index('id="time"') < page.index('id="waits-')

@@ -8,7 +8,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.observe.region_panel import events, marks, region_charts, regions_panel
+from ycsbpy.observe.region_panel import events, leaders_panel, marks, region_charts, regions_panel
 from ycsbpy.report.chart import Line, Panel, figure
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.template import file_page
@@ -34,7 +34,7 @@ def walk_report(proof: Proof) -> str:
     during = next((step.facts["during"] for step in proof.steps if "during" in step.facts), None)
     if during is not None:
         parts.append(_during(during, proof.timeline))
-    parts += [_steps(proof), _regions(proof), _made()]
+    parts += [_steps(proof), _regions(proof, with_chart=not (during and during["seconds"])), _made()]
     return file_page(_title(proof), "\n".join(parts))
 
 
@@ -99,6 +99,7 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
             Panel("Operations per second", rate, filled=True),
             Panel("Latency", latency, unit="us", log=True),
             regions_panel(timeline),
+            leaders_panel(timeline),
         ]
         begin, end = seconds[0]["at_s"], seconds[-1]["at_s"]
         title = "Throughput, latency and Regions while stores joined"
@@ -106,8 +107,8 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
     return "\n".join([*parts, "</section>"])
 
 
-def _regions(proof: Proof) -> str:
-    """The distribution of Regions after the main steps and over time."""
+def _regions(proof: Proof, *, with_chart: bool) -> str:
+    """The distribution of Regions after the main steps, and over time unless the page has that chart already."""
     replicas = {step.name: _replicas_after(step, proof.timeline) for step in proof.steps if step.name in PICTURES}
     replicas = {name: by_store for name, by_store in replicas.items() if by_store}
     if not replicas:
@@ -121,9 +122,8 @@ def _regions(proof: Proof) -> str:
             cells += f'<td class="number" data-step="{name}">{count}</td>'
         rows.append(f'<tr data-store="{store}"><td>store {store}</td>{cells}</tr>')
     table = f'<div class="wide"><table>{"".join(rows)}</table></div>'
-    return (
-        f"<section>\n<h2>Regions</h2>\n{table}\n{region_charts(proof.timeline)}\n{events(proof.timeline)}\n</section>"
-    )
+    chart = region_charts(proof.timeline) if with_chart else ""
+    return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{events(proof.timeline)}\n</section>"
 
 
 def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["events", "marks", "region_charts", "region_panel", "regions_panel"]
+__all__ = ["events", "leaders_panel", "marks", "region_charts", "region_panel", "regions_panel"]
 
 QUIET_STATES = {"Up", "Tombstone"}
 JOINED = re.compile(r"store (\d+) joined")

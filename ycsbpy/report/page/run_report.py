@@ -20,7 +20,7 @@ from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import spectrum_figure
 from ycsbpy.report.page.template import file_page
 from ycsbpy.report.page.time_charts import IMPORTANT, time_figure
-from ycsbpy.report.page.why_section import key_map_section, store_settings, why_section
+from ycsbpy.report.page.why_section import key_map_section, sessions_section, store_settings, why_section
 from ycsbpy.report.run_facts import client_setup
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.subject import Subject, subject_text
@@ -127,7 +127,7 @@ def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_figure(f"time{name}", summary, events):
         parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
-    parts += [_calls(summary), key_map_section(summary), _stores(summary), _errors(summary)]
+    parts += [sessions_section(summary), _calls(summary), key_map_section(summary), _stores(summary), _errors(summary)]
     if chart := spectrum_figure(f"spectrum{name}", summary):
         parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])

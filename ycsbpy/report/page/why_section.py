@@ -19,10 +19,10 @@ from ycsbpy.report.why import shown_findings, shown_gap, where_time_went
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.diagnosis import Breakdown, Diagnosis
+    from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["key_map_section", "store_settings", "why_section"]
+__all__ = ["key_map_section", "sessions_section", "store_settings", "why_section"]
 
 _LEAST_NAMED_SHARE = 0.01
 """Smaller parts of a bar are named only while the mouse is over them."""
@@ -48,13 +48,14 @@ def why_section(summary: Summary) -> str:
         *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in plan_cache_lines(summary)),
         (gap := shown_gap(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
         *(_bar(each) for each in bars.values() if _has_several_parts(each)),
-        _waits_figure(summary, diagnosis),
     ]
     return "\n".join(filter(None, parts))
 
 
-def _waits_figure(summary: Summary, diagnosis: Diagnosis) -> str:
+def sessions_section(summary: Summary) -> str:
     """What our sessions were doing in the server, stacked over time."""
+    if (diagnosis := summary.diagnosis) is None:
+        return ""
     counters = counters_of(diagnosis)
     waits = counters.waits if counters else None
     if waits is None or len(waits.times_s) < 2:
@@ -77,6 +78,7 @@ def _waits_figure(summary: Summary, diagnosis: Diagnosis) -> str:
     )
     left_out = "Only waits for locks are shown" if counters and counters.is_tidb else "Idle sessions are not shown"
     return (
+        "<h2>Sessions</h2>\n"
         f"<p class=soft>What the sessions of {counted(summary.clients, 'client')} did in the server, by "
         f"{counted(waits.samples, 'sample')}. {left_out}.</p>\n{chart}"
     )
