@@ -23,8 +23,9 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.compare_documents import NamedDocument, compare_documents
 from ycsbpy.report.comparison_rows import change_text, interval_text
+from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
 from ycsbpy.report.document import Document, read_document, write_document
-from ycsbpy.report.junit import write_junit
+from ycsbpy.report.junit import comparison_junit, write_junit
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.statistics.comparison import Change, Speed
 from ycsbpy.testing import VirtualClock
@@ -76,6 +77,19 @@ def test_a_slower_run_is_called_slower(folder: Path) -> None:
     assert code == 5
     assert text.startswith("slow.json: slower (rate -23%, READ.p50 +30%")
     assert "Regression: READ.p50 +30% (--fail-on 'p50 +10%')" in text
+
+
+@pytest.mark.parametrize(("old", "new", "speed"), [("old", "bad", Speed.SLOWER), ("bad", "old", Speed.FASTER)])
+def test_every_figure_has_the_right_direction(folder: Path, old: str, new: str, speed: Speed) -> None:
+    found = compare_reports.compare(folder / f"{old}.json", folder / f"{new}.json")
+    assert {row.change.speed for row in found.rows + found.overall} == {speed}
+
+
+def test_no_difference_has_its_bound() -> None:
+    found = compare_documents(*[[NamedDocument("a", run(6, 1.0, 1))] * 30] * 2)
+    text = "\n".join([*comparison_lines(found), comparison_markdown(found), comparison_junit(found)])
+    assert text.count("no difference") == text.count("no difference above ") == 2
+    assert comparison_json(found)["verdict"] == "no difference"
 
 
 @pytest.mark.parametrize("old", [["old"], ["old", "same"], ["old", "same", "slow"], ["short"]])

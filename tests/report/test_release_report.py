@@ -1,6 +1,8 @@
 """What sweeps and comparisons publish, and which variants they refuse to rank."""
 
 import csv
+import math
+import re
 from dataclasses import replace
 from itertools import product
 
@@ -17,11 +19,13 @@ from ycsbpy.report.comparison_text import comparison_json, comparison_lines
 from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.measured import NamedDocument
 from ycsbpy.report.page.sweep_report import sweep_report
+from ycsbpy.report.server_changes import change_table, server_changes
 from ycsbpy.report.sweep_result import SweepResult, with_names_of_servers
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.variants import Point, Variant
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
 from ycsbpy.statistics.comparison import Estimate
+from ycsbpy.wording import per_second
 
 OLD, NEW = "tidb://root@db1/test", "tidb://root@db2/test"
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None, sql_scenario="oltp")
@@ -95,7 +99,53 @@ def test_new_is_compared_with_old_for_each_test_and_thread_count():
     assert result.best == [variants[3]]
     assert max(map(len, str(result).splitlines())) <= 80
     for text in (str(result), sweep_report(result)):
-        assert all(part in text for part in ("db2 (new) against db1 (old)", "-50%", "QPS"))
+        assert all(part in text for part in ("db2 (new) against db1 (old)", "-50%", "within ±"))
+        assert "no difference" not in text
+        assert text.count(per_second(variants[2].figures["rate"].value / 2)) == 1
+    assert "QPS" in sweep_report(result)
+
+
+def scaled(point, **factors):
+    """The point with these multiples of its figures."""
+    figures = {name: Estimate(math.log(1e6 * factor), 0.001) for name, factor in factors.items()}
+    return replace(point, figures={**point.figures, **figures})
+
+
+def one_row(old, new):
+    return SweepResult((Variant({"database": OLD}, (old,) * 3), Variant({"database": NEW}, (new,) * 3)))
+
+
+@pytest.mark.parametrize(("figure", "verdicts"), [("rate", ["slower", "faster"]), ("p95", ["faster", "slower"])])
+def test_more_throughput_is_faster_and_more_latency_is_slower(figure, verdicts):
+    old, *new = (scaled(Point.of(report()), **{figure: factor}) for factor in (1, 0.5, 2))
+    assert [records(one_row(old, each))[1][f"{figure}_verdict"] for each in new] == verdicts
+
+
+def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
+    result = one_row(*(scaled(Point.of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
+    _, tpmc, p95 = change_table(server_changes(result.variants))
+    assert ([*tpmc[:4], tpmc[-1]], p95[0]) == (["tpmC (unofficial)", "1,000,000", "500,000", "-50%", "slower"], "p95")
+    assert [name for name in records(result)[1] if name.endswith("_verdict")] == ["rate_verdict", "p95_verdict"]
+    assert result.best == [result.variants[0]]
+
+
+def test_the_longest_test_name_fits_into_its_row():
+    values = product((OLD, NEW), ("select_random_points", "insert"), ("50", "1000"))
+    limited = report(100, client_load=ClientLoad(1, 1, 0), elapsed_ns=RUN.elapsed_ns)
+    result = SweepResult(tuple(variant(limited, database=db, test=test, threads=count) for db, test, count in values))
+    rows = [line for line in str(result).splitlines() if line.lstrip().startswith("select_random_points,")]
+    assert [(len(row) <= 80, row.split()[-1]) for row in rows] == [(True, "client-limited")] * 4
+
+
+def test_a_report_without_a_proven_change_says_what_it_could_have_found():
+    def figures(spread, change=0):
+        notes = two_servers(([-spread, 0, spread], [change - spread, change, change + spread])).notes
+        return [int(number) for note in notes for number in re.findall(r"\d+", note)]
+
+    (drop, goal, repetitions), (larger_drop, _, more_repetitions) = figures(0.03), figures(0.1)
+    assert 5 == goal < drop < larger_drop
+    assert 3 < repetitions < more_repetitions
+    assert figures(0.03, change=1) == []
 
 
 @pytest.mark.parametrize(

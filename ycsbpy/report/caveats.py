@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
@@ -13,10 +14,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy.report.measured import NamedDocument
+    from ycsbpy.statistics.comparison import Change
 
-__all__ = ["ClientPath", "assumed_spread", "different_paths", "is_limited_by_client", "some_of"]
+__all__ = ["ClientPath", "assumed_spread", "detectable_drop", "different_paths", "is_limited_by_client", "some_of"]
 
 _ENOUGH_RUNS = 3
+_SMALL_DROP = 0.05
+"""A typical regression between two releases of a database."""
+_MAX_ADVISED_RUNS = 30
 _MOST_NAMES = 4
 _PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
@@ -71,6 +76,23 @@ def assumed_spread(runs: int) -> str:
         return ""
     basis = "one run, the intervals rest" if runs == 1 else "two runs, the intervals rest mostly"
     return f"with {basis} on an assumption about how much runs differ"
+
+
+def detectable_drop(changes: Iterable[Change], runs: int) -> str:
+    """Say which drop in throughput comparisons without a proven change could have found, and how many repetitions a
+    small drop needs. Each side had so many ``runs``. The text is empty if there is no such comparison."""
+    unproven = [each for each in changes if each.low <= 0 <= each.high and math.isfinite(each.detectable_factor)]
+    if not unproven:
+        return ""
+    drops = sorted(1 - 1 / each.detectable_factor for each in unproven)
+    best, worst = (f"{math.ceil(100 * drop)}%" for drop in (drops[0], drops[-1]))
+    size = best if best == worst else f"{best} to {worst}, depending on the comparison"
+    text = f"the smallest drop in throughput that these runs could detect is {size}"
+    if drops[-1] <= _SMALL_DROP:
+        return text
+    needed = max(runs + 1, *(math.ceil(each.runs_to_show(1 / (1 - _SMALL_DROP) - 1)) for each in unproven))
+    text += f"; {_SMALL_DROP:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
+    return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 
 
 def some_of(names: Iterable[str]) -> str:

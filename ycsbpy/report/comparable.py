@@ -6,18 +6,26 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import SERVER, WORKLOAD, facts_of, name_of
-from ycsbpy.statistics.comparison import RATE, level_of
+from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, facts_of, name_of
+from ycsbpy.statistics.comparison import RATE, SharedNoise
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.report.variants import Variant
 
-__all__ = ["SERVER_FIGURES", "by_test", "level_for_servers", "server_pairs", "server_variable", "without_effect"]
+__all__ = [
+    "by_test",
+    "level_for_servers",
+    "server_pairs",
+    "server_variable",
+    "shared_noise",
+    "throughput_figure",
+    "without_effect",
+]
 
-SERVER_FIGURES = (RATE, "p95")
-"""The figures by which servers are compared."""
+_THROUGHPUT_LEVEL, _LATENCY_LEVEL = 0.02, 0.01
+"""At most 5 % of the reports on equal servers may name a change. The rest is for noise that the model lacks."""
 _TEST = {"command", WORKLOAD, *PROPORTIONS, "minscanlength", "maxscanlength", "scanlengthdistribution"}
 _DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
@@ -71,6 +79,21 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
     return [(old, new) for old, new in pairs if old is not new]
 
 
-def level_for_servers(variants: Sequence[Variant]) -> float:
-    """The significance level of one comparison of servers. All these comparisons share 5 %."""
-    return level_of(len(server_pairs(variants)) * len(SERVER_FIGURES))
+def level_for_servers(variants: Sequence[Variant], figure: str) -> float:
+    """The significance level of one comparison of servers. All comparisons of a figure share one level."""
+    level = _THROUGHPUT_LEVEL if figure in (RATE, "tpmc") else _LATENCY_LEVEL
+    return level / pairs if (pairs := len(server_pairs(variants))) else LEVEL
+
+
+def shared_noise(variants: Sequence[Variant], figure: str) -> SharedNoise:
+    """What the repetitions of all variants show about the noise of a figure."""
+    variable = server_variable(variants)
+    rows: dict[str, list[Variant]] = {}
+    for variant in variants:
+        rows.setdefault(name_of({**variant.values, variable: ""}), []).append(variant)
+    return SharedNoise([each.estimates(figure) for each in row if not each.failures] for row in rows.values())
+
+
+def throughput_figure(variants: Sequence[Variant]) -> str:
+    """The figure by which people compare the throughput of these variants: tpmC if they have it, or else the rate."""
+    return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else RATE

@@ -12,7 +12,14 @@ from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.caveats import ClientPath, assumed_spread, different_paths, is_limited_by_client, some_of
+from ycsbpy.report.caveats import (
+    ClientPath,
+    assumed_spread,
+    detectable_drop,
+    different_paths,
+    is_limited_by_client,
+    some_of,
+)
 from ycsbpy.report.comparison_rows import CAPACITY, OVERALL, Check, ComparisonRow, FailOn, change_text
 from ycsbpy.report.measured import NamedDocument, differing, with_unset_variables
 from ycsbpy.report.model_changes import changed_statements
@@ -107,8 +114,11 @@ def compare_documents(
     warnings += _embedded_warnings(runs)
     warnings += _scripts_of_redis(runs)
     old_label, new_label = _label(old), _label(new)
-    notes = [_statement_note(old, new, rows), *_notes(old, new, rows, conditions)]
-    notes.append(assumed_spread(min(len(old), len(new))))
+    repetitions = min(len(old), len(new))
+    notes = [_statement_note(old, new, rows)]
+    if is_search or is_service:  # otherwise the rate is just the target
+        notes.append(detectable_drop([row.change for row in rows[:1]], repetitions))
+    notes += [*_notes(old, new, rows, conditions), assumed_spread(repetitions)]
     return Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),

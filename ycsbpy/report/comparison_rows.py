@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -9,12 +10,22 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
-from ycsbpy.statistics.comparison import RATE
+from ycsbpy.statistics.comparison import RATE, Speed
 
 if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Change
 
-__all__ = ["CAPACITY", "OVERALL", "Check", "ComparisonRow", "FailOn", "change_text", "interval_text"]
+__all__ = [
+    "CAPACITY",
+    "OVERALL",
+    "Check",
+    "ComparisonRow",
+    "FailOn",
+    "bound_text",
+    "change_text",
+    "interval_text",
+    "verdict_text",
+]
 
 CAPACITY = "capacity"
 OVERALL = ("tps", "qps", "tpmc", "mean", "p95")
@@ -115,4 +126,15 @@ def interval_text(change: Change) -> str:
         if low > 0:
             return f"{change_text(low)} or more"
         return f"{change_text(high)} or less" if high < 0 else ""
-    return f"{change_text(low)} to {change_text(high)}"
+    excludes_zero = low * high > 0  # then rounding must not make it reach zero
+    return " to ".join(f"{end:+.1%}" if excludes_zero and abs(end) < 0.005 else change_text(end) for end in (low, high))
+
+
+def bound_text(*changes: Change) -> str:
+    """The size that none of these changes exceeds, by their intervals."""
+    return f"{math.ceil(100 * max(max(-each.low, each.high) for each in changes))}%"
+
+
+def verdict_text(change: Change) -> str:
+    """The verdict for readers, who would take "no difference" without its bound literally."""
+    return f"within ±{bound_text(change)}" if change.speed is Speed.SAME else change.speed.value

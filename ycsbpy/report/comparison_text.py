@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import TITLES
-from ycsbpy.report.comparison_rows import change_text, interval_text
+from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
 from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.statistics.comparison import Speed
 from ycsbpy.wording import duration, per_second
@@ -111,7 +111,7 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     if rows[Speed.UNKNOWN]:
         yield f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN
     else:
-        yield f"{names}: no difference", Speed.SAME
+        yield f"{names}: no difference above {bound_text(*(row.change for row in comparison.rows))}", Speed.SAME
 
 
 def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
@@ -139,7 +139,7 @@ def cells(row: ComparisonRow) -> Sequence[str]:
         old, new = (per_second(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
     is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
     proven_change = change_text(change.change) if is_proven else ""
-    return TITLES.get(row.name, row.name), old, new, proven_change, interval_text(change), change.speed.value
+    return TITLES.get(row.name, row.name), old, new, proven_change, interval_text(change), verdict_text(change)
 
 
 def _escape_markdown(text: str) -> str:

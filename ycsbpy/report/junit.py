@@ -7,6 +7,7 @@ from xml.etree import ElementTree as ET
 
 from ycsbpy.config.values import printable
 from ycsbpy.report.capacity_curve import answer
+from ycsbpy.report.comparison_rows import verdict_text
 from ycsbpy.report.comparison_text import cells
 from ycsbpy.report.files import write_file
 
@@ -49,7 +50,7 @@ def comparison_junit(comparison: Comparison) -> str:
     outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = [_case_for_problems("new runs", (*comparison.failed, *comparison.behind))]
-    for name, row, result in tests or [(row.name, row, row.change.speed.value) for row in comparison.rows]:
+    for name, row, result in tests or [(row.name, row, verdict_text(row.change)) for row in comparison.rows]:
         _, old, new, _, interval, _ = cells(row)
         text = f"{result}: from {old} to {new}"
         if interval:

@@ -5,23 +5,26 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.report.comparable import (
-    SERVER_FIGURES,
     by_test,
     level_for_servers,
     server_pairs,
     server_variable,
+    shared_noise,
+    throughput_figure,
     without_effect,
 )
-from ycsbpy.report.comparison_rows import change_text, interval_text
+from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
+from ycsbpy.report.measured import differing
 from ycsbpy.report.variants import Variant, figure_text, has_changed_statements, name_of
 from ycsbpy.report.winner import limited_by_client
-from ycsbpy.statistics.comparison import RATE, Change, Speed, compare, pooled_spread
+from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["ServerChange", "change_tables", "change_verdicts", "server_changes"]
+__all__ = ["ServerChange", "change_table", "change_title", "change_verdicts", "server_changes"]
 
 
 class ServerChange(NamedTuple):
@@ -34,19 +37,26 @@ class ServerChange(NamedTuple):
     change: Change | None
     verdict: str
 
+    @property
+    def is_shown(self) -> bool:
+        """Whether the table has this figure. tpmC replaces the rate there, but not in the CSV file."""
+        return self.figure in (throughput_figure([self.old, self.new]), "p95")
+
 
 def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     """The changes of the throughput and the p95; empty unless a variable chooses the server."""
-    variable, level = server_variable(variants), level_for_servers(variants)
+    variable, pairs = server_variable(variants), server_pairs(variants)
+    with_tpmc = [pair for pair in pairs if throughput_figure(pair) == "tpmc"]
     changes = []
-    for figure in SERVER_FIGURES:
-        spread = pooled_spread([variant.estimates(figure) for variant in variants if not variant.failures])
-        for old, new in server_pairs(variants):
-            changes.append(ServerChange(variable, old, new, figure, *_compare(old, new, figure, level, spread)))
+    for figure, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
+        if compared:
+            level, noise = level_for_servers(variants, figure), shared_noise(variants, figure)
+            for old, new in compared:
+                changes.append(ServerChange(variable, old, new, figure, *_compare(old, new, figure, level, noise)))
     return changes
 
 
-def _compare(old: Variant, new: Variant, figure: str, level: float, spread: float) -> tuple[Change | None, str]:
+def _compare(old: Variant, new: Variant, figure: str, level: float, noise: SharedNoise) -> tuple[Change | None, str]:
     if old.failures or new.failures:
         return None, "failed"
     if figure not in old.figures or figure not in new.figures:
@@ -58,42 +68,61 @@ def _compare(old: Variant, new: Variant, figure: str, level: float, spread: floa
     sides, limited = [old.estimates(figure), new.estimates(figure)], limited_by_client([old, new])
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
         sides = [[run._replace(at_least=False) for run in side] for side in sides]
-    change = compare(sides[0], sides[1], level, more_is_faster=figure == RATE, least_spread=spread)
+    change = compare(sides[0], sides[1], level, more_is_faster=figure != "p95", shared=noise)
     winner = {Speed.FASTER: new, Speed.SLOWER: old}.get(change.speed)
     if any(variant is not winner for variant in limited):
         return change, "client-limited"
     return change, change.speed.value
 
 
+def change_title(changes: Sequence[ServerChange]) -> str:
+    """Name the servers: ``db2 (new) against db1 (old)``."""
+    variable = changes[0].variable
+    new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
+    return f"{name_of({variable: new})} (new) against {name_of({variable: changes[0].old.values[variable]})} (old)"
+
+
 def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
-    """A sentence for each table of several rows, which counts its verdicts."""
-    for title, rows in _by_title(changes).items():
+    """A sentence for each figure with several rows, which counts its verdicts."""
+    for title, rows in _by_figure(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
+            if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
+                counts[f"within ±{bound_text(*same)}"] = counts.pop(Speed.SAME.value)
             worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
-            yield f"{title}: {', '.join(f'{counts[verdict]} {verdict}' for verdict in worst_first)}"
+            yield f"{title} of {change_title(rows)}: {', '.join(f'{counts[each]} {each}' for each in worst_first)}"
 
 
-def change_tables(changes: Sequence[ServerChange]) -> Iterator[tuple[str, list[list[str]]]]:
-    """The title and the cells of a table for each figure and each server but the first."""
-    for title, rows in _by_title(changes).items():
-        names = [name for name in rows[0].new.values if name != rows[0].variable]
-        table = [[", ".join(names), "old", "new", "change", "95% interval", ""]]
-        for row in rows:
-            cells = ["-", "-", "", ""]
-            if change := row.change:
-                cells = [figure_text(row.figure, value) for value in (change.old, change.new)]
-                cells += [change_text(change.change), interval_text(change)]
-            table.append([", ".join(row.new.values[name] for name in names), *cells, row.verdict])
-        yield title, table
+def change_table(changes: Sequence[ServerChange]) -> list[list[str]]:
+    """The titles and the cells of the table. A figure with several rows has a row with only its name above them."""
+    names = differing([row.new.values for row in changes])
+    names = [name for name in changes[0].new.values if name in names]  # in the user's order
+    table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]
+    for title, rows in _by_figure(changes).items():
+        if names:
+            table.append([title, "", "", "", "", ""])
+        table += ([", ".join(row.new.values[name] for name in names) or title, *_cells(row)] for row in rows)
+    return table
 
 
-def _by_title(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
-    groups: dict[str, list[ServerChange]] = {}
+def _cells(row: ServerChange) -> list[str]:
+    if (change := row.change) is None:
+        sides = (side.figures.get(row.figure) for side in (row.old, row.new))
+        return [*(figure_text(row.figure, each.value) if each else "-" for each in sides), "", "", row.verdict]
+    return [
+        *(figure_text(row.figure, value) for value in (change.old, change.new)),
+        f"{change.change:+z.1%}" if abs(change.change) < 0.1 else change_text(change.change),
+        interval_text(change),
+        verdict_text(change) if row.verdict == change.speed.value else row.verdict,
+    ]
+
+
+def _by_figure(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
+    """The rows of the table, by the title of their figure."""
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
-    throughput = "TPS" if measured and all("tps" in figures for figures in measured) else "Throughput"
+    titles = {**TITLES, RATE: "TPS" if measured and all("tps" in figures for figures in measured) else "Throughput"}
+    groups: dict[str, list[ServerChange]] = {}
     for row in changes:
-        old, new = (name_of({row.variable: side.values[row.variable]}) for side in (row.old, row.new))
-        figure = throughput if row.figure == RATE else row.figure
-        groups.setdefault(f"{figure} of {new} (new) against {old} (old)", []).append(row)
+        if row.is_shown:
+            groups.setdefault(titles.get(row.figure, row.figure), []).append(row)
     return groups

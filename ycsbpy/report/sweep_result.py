@@ -25,17 +25,17 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.report.call_counts import flow_figures, flow_text
-from ycsbpy.report.caveats import assumed_spread, different_paths, some_of
+from ycsbpy.report.caveats import assumed_spread, detectable_drop, different_paths, some_of
 from ycsbpy.report.comparable import by_test, without_effect
 from ycsbpy.report.comparison_rows import OVERALL, change_text
 from ycsbpy.report.document import read_document
 from ycsbpy.report.measured import NamedDocument, differing
 from ycsbpy.report.model_changes import changed_loads, changed_statements
-from ycsbpy.report.server_changes import ServerChange, change_tables, change_verdicts, server_changes
+from ycsbpy.report.server_changes import ServerChange, change_table, change_title, change_verdicts, server_changes
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.report.variants import SERVER, Point, Variant, facts_of, figure_text
-from ycsbpy.report.winner import decisions, limited_by_client
+from ycsbpy.report.winner import Decision, deciding_figure, decisions, limited_by_client
 from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
@@ -80,7 +80,7 @@ class SweepResult:
     @property
     def best(self) -> list[Variant]:
         """The best variant of each test and data size, if the runs prove that it is."""
-        return [each.best for each in decisions(self.variants) if each.best is not None]
+        return [each.best for each in self._decisions if each.best is not None]
 
     @property
     def is_trend(self) -> bool:
@@ -102,15 +102,21 @@ class SweepResult:
         """Sentences about the changes between servers and the best variants, or about the last run of a trend."""
         if self.is_trend:
             return list(self._trend())
-        return [*change_verdicts(server_changes(self.variants)), *(each.text for each in decisions(self.variants))]
+        counts = list(change_verdicts(self._changes))
+        is_in_table = bool(counts) and len(self._decisions) > 1  # that a test has no winner
+        return [*counts, *(each.text for each in self._decisions if each.best or not is_in_table)]
 
     @cached_property
     def notes(self) -> list[str]:
         """What the verdicts and the intervals rest on."""
-        notes = list(dict.fromkeys(note for each in decisions(self.variants) for note in each.notes))
+        notes = list(dict.fromkeys(note for each in self._decisions for note in each.notes))
         if len(by_test([row for row in self.rows if row.figures])) == 1 and not without_effect(self.rows):
             notes += filter(None, [largest_change([_side(row) for row in self.rows], least_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
+        changes = [each.change for each in self._changes if each.change and each.is_shown and each.figure != "p95"]
+        changes = changes or [change for each in self._decisions for change in each.close_changes]
+        if deciding_figure(self.rows) == RATE and (detectable := detectable_drop(changes, min(runs, default=0))):
+            notes.append(detectable)
         if runs and (assumed := assumed_spread(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
         return notes
@@ -124,6 +130,14 @@ class SweepResult:
             Variant({"run": f"{_date(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,))
             for each in self.points
         )
+
+    @cached_property
+    def _changes(self) -> list[ServerChange]:
+        return server_changes(self.variants)
+
+    @cached_property
+    def _decisions(self) -> list[Decision]:
+        return list(decisions(self.variants))
 
     def table(self) -> list[list[str]]:
         """The titles and the cells of the table."""
@@ -154,12 +168,13 @@ class SweepResult:
     def _text(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
         texts += [f"note: {note}" for note in self.notes]
-        rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
-        lines = [line for text in texts for line in wrapped(text)]
-        parts = [lines]
-        for title, cells in change_tables(server_changes(self.variants)):
-            parts.append([*wrapped(title), *table_lines(cells, numbers=(1, 2, 3))])
-        parts += [table_lines(cells, numbers=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
+        parts = [[line for text in texts for line in wrapped(text)]]
+        if changes := self._changes:
+            parts.append([*wrapped(change_title(changes)), *table_lines(change_table(changes), numbers=(1, 2, 3))])
+            parts.append([line for text in _limits(self.rows) for line in wrapped(text)])
+        else:
+            rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
+            parts += [table_lines(cells, numbers=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
         parts.append([line for name, flow in flows_of(self.rows) for line in wrapped(f"{name}: {flow}")])
         return "\n\n".join("\n".join(part) for part in parts if part)
 
@@ -253,7 +268,7 @@ class SweepResult:
                     "started": _date(point).isoformat("T", "seconds"),
                 }
             records.append(record | _figures(row))
-        changes = [] if runs else server_changes(rows)
+        changes = [] if runs else [each for each in self._changes if each.figure != "tpmc"]
         reasons, model_changes = without_effect(self.variants), self._model_changes()
         empty = dict.fromkeys(name for record in records for name in record)  # released columns keep their places
         for place, row in enumerate(rows):
@@ -264,9 +279,9 @@ class SweepResult:
         return records
 
 
-def overall_table(result: SweepResult) -> list[list[str]]:
+def overall_table(result: SweepResult, figures: Sequence[str] = OVERALL) -> list[list[str]]:
     """The titles and the cells of a table with TPS, QPS, tpmC, the mean and p95; empty if nothing was measured."""
-    names = [name for name in OVERALL if any(name in row.figures for row in result.rows)]
+    names = [name for name in figures if any(name in row.figures for row in result.rows)]
     title, *labels = (cells[0] for cells in result.table())
     table = [[title, *(TITLES.get(name, name) for name in names)]]
     for label, row in zip(labels, result.rows, strict=True):
@@ -310,6 +325,13 @@ def _short_names(urls: Collection[str]) -> dict[str, str]:
 def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     """The name of each row that ran a scenario, with its hit ratio and its megabytes a second."""
     return [(row.name, text) for row in rows if (text := flow_text(*_calls(row)))]
+
+
+def _limits(rows: Sequence[Variant]) -> Iterator[str]:
+    """A sentence for each bottleneck, with the variants that had it."""
+    for limit in dict.fromkeys(row.limit for row in rows if row.limit):
+        names = [row.name for row in rows if row.limit == limit]
+        yield f"Limited by: {limit} ({'all variants' if len(names) == len(rows) else some_of(names)})"
 
 
 def _side(row: Variant) -> Side:

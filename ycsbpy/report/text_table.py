@@ -33,17 +33,22 @@ def pair_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
 
 
 def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list[str]:
-    """A table with right-aligned ``numbers``. A first cell that would make it too wide gets a line of its own."""
+    """A table with right-aligned ``numbers``. If it is too wide, its columns move closer together, or else a long first
+    cell gets a line of its own. A row with only a first cell is a subheading."""
     rows = [[printable(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    room = _WIDTH - sum(widths[1:]) - 2 * len(widths)
+    gap = " " if (_WIDTH - sum(widths)) // len(widths) == 1 else "  "
+    room = _WIDTH - sum(widths[1:]) - len(gap) * len(widths)
     widths[0] = max((len(row[0]) for row in rows if len(row[0]) <= room), default=0)
     lines = []
     for first, *rest in rows:
+        if not any(rest):
+            lines += wrapped(first)
+            continue
         cells = [first, *rest]
         if len(first) > widths[0]:
             lines += wrapped(f"  {first}")
             cells = ["", *rest]
-        padded = (f"  {cell:{'>' if at in numbers else '<'}{widths[at]}}" for at, cell in enumerate(cells))
+        padded = (f"{gap}{cell:{'>' if at in numbers else '<'}{widths[at]}}" for at, cell in enumerate(cells))
         lines.append("".join(padded).rstrip())
     return lines

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
+from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.report.caveats import some_of
-from ycsbpy.report.comparable import by_test, level_for_servers, without_effect
+from ycsbpy.report.comparable import by_test, level_for_servers, shared_noise, throughput_figure, without_effect
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing
 from ycsbpy.report.variants import LEVEL, Variant, facts_of, has_changed_statements, name_of
-from ycsbpy.statistics.comparison import RATE, Speed, compare, pooled_spread
+from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -26,6 +27,8 @@ class Decision(NamedTuple):
     best: Variant | None
     text: str
     notes: tuple[str, ...] = ()
+    close_changes: Sequence[Change] = ()
+    """The comparisons of the throughput, if they were too close to call."""
 
 
 def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
@@ -38,13 +41,14 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
         yield Decision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing([variant.values for variant in measured])
     contests = [rivals for rivals in contests if len(rivals) > 1]
+    noise_of = cache(partial(shared_noise, variants))
     for rivals in contests:
         within = differing([variant.values for variant in rivals])
         test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
         level = 2 * LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
-        level = min(level, level_for_servers(variants))  # a winner must not contradict the comparison of servers
-        spread = pooled_spread([variant.estimates(deciding_figure(rivals)) for variant in measured])
-        yield _decision(rivals, test, level, spread)
+        figure = throughput_figure(rivals) if deciding_figure(rivals) == RATE else "p99"
+        level = min(level, level_for_servers(variants, figure))  # a winner must not contradict the table of servers
+        yield _decision(rivals, test, figure, level, noise_of(figure))
 
 
 def deciding_figure(variants: Sequence[Variant]) -> str:
@@ -58,15 +62,16 @@ def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
     return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
 
 
-def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, spread: float) -> Decision:
+def _decision(
+    rivals: Sequence[Variant], test: Mapping[str, str], figure: str, level: float, noise: SharedNoise
+) -> Decision:
     def name(variant: Variant) -> str:
         return name_of({name: value for name, value in variant.values.items() if name not in test})
 
-    figure = deciding_figure(rivals)
     title = subject = _title(figure)
     if test:
         subject += " for " + name_of(test).replace("workload=workload", "workload").replace("workload=", "workload ")
-    by_rate = figure == RATE
+    by_rate = figure != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
     reason = without_effect(rivals).get(first.name)
@@ -84,7 +89,7 @@ def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, 
         text = f"a search that ends below the database's limit gives {bound}"
         return Decision(None, f"No best {subject}: {text} ({some_of(map(name, unbounded))})")
     changes = [
-        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate, least_spread=spread)
+        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate, shared=noise)
         for each in others
     ]
     best = name(first)
@@ -93,13 +98,14 @@ def _decision(rivals: Sequence[Variant], test: Mapping[str, str], level: float, 
     if limited_by_client([first]):
         best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
-        return Decision(None, f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})")
+        text = f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})"
+        return Decision(None, text, close_changes=changes if by_rate else ())
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
     return Decision(first, text, tuple(_notes_on_extremes(first, rivals)))
 
 
 def _title(figure: str) -> str:
-    return "throughput" if figure == RATE else figure
+    return figure if figure == "p99" else "throughput"
 
 
 def _syncs(variant: Variant) -> set[bool | None]:

@@ -4,7 +4,8 @@ A figure of a run differs from that of its build for two reasons, both measured 
 
 - The run is a sample. ``estimates`` finds this *error* from blocks of seconds, because slow operations come in bursts.
 - Each run meets other conditions. This *spread* shows only between runs, and two or three runs say little about it. So
-  ``compare`` begins with an assumption about it (``_prior``), and the runs correct that.
+  ``compare`` begins with an assumption about it, which the runs correct. So do the other rows of a sweep
+  (``SharedNoise``).
 
 ``docs/compare.md`` states the assumptions for users.
 """
@@ -12,16 +13,17 @@ A figure of a run differs from that of its build for two reasons, both measured 
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from itertools import pairwise
 from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
+from ycsbpy.statistics.spread_prior import FACTORS, SpreadPrior, probabilities
 from ycsbpy.statistics.student import critical_value
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
 __all__ = [
     "BLOCKS",
@@ -35,12 +37,12 @@ __all__ = [
     "Figure",
     "Range",
     "RunWindows",
+    "SharedNoise",
     "Speed",
     "average",
     "compare",
     "estimates",
     "level_of",
-    "pooled_spread",
     "typical",
 ]
 
@@ -59,9 +61,8 @@ _RESOLUTION = 0.003
 
 _STEADY, _STEADY_TAIL, UNSTEADY = 0.02, 0.1, 0.3
 """The expected spread between steady runs, the same for percentiles above the median, and the largest one."""
-_DOUBT = 0.7
-"""The true spread is within a factor of two (e to this power) of the expected one in two cases of three."""
-_SPREADS = tuple(0.002 * 1.33**step for step in range(26))
+_POWER = NormalDist().inv_cdf(0.8)
+"""A change that is this many standard errors beyond the threshold is found in four cases of five."""
 
 
 class Counts(Protocol):
@@ -123,18 +124,28 @@ class Change:
     high: float
     noise: float
     speed: Speed
+    _level: float = field(default=0.05, repr=False)
 
     @property
     def change(self) -> float:
         return self.new / self.old - 1
 
+    @property
+    def detectable_factor(self) -> float:
+        """The smallest ratio of two builds that such runs tell from none, in four cases of five."""
+        if self.low <= -1:
+            return math.inf
+        return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER / _normal_value(self._level)) / 2)
+
     def runs_to_show(self, share: float) -> float:
-        """About how many runs of each build tell a change of this share from none, in four cases of five."""
-        return 2 * (3 * self.noise / math.log1p(share)) ** 2 if share > 0 else math.inf
+        """About how many runs of each build tell a change of this share from none, in four cases of five. The last term
+        is Guenther's correction for a variance that is estimated from the same runs."""
+        z = _normal_value(self._level)
+        return 2 * ((z + _POWER) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
 
     def shown_by(self, runs: int) -> float:
-        """The reverse of ``runs_to_show``."""
-        return math.expm1(3 * self.noise * math.sqrt(2 / runs))
+        """Roughly the reverse of ``runs_to_show``."""
+        return math.expm1((_normal_value(self._level) + _POWER) * self.noise * math.sqrt(2 / runs))
 
 
 def level_of(kinds: int, gated: int = 0) -> float:
@@ -223,6 +234,24 @@ class _Blocks:
 # ---- several runs
 
 
+class SharedNoise:
+    """What all rows of a report show about the spread of one figure. A row has the runs of one test, as a side for each
+    server. Rows must be independent, so two figures of the same runs are not two rows."""
+
+    def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
+        self._row_of: dict[tuple[float, ...], int] = {}
+        likelihoods: list[list[float]] = []
+        for row in rows:
+            if sides := [side for side in map(_usable, row) if len(side) > 1]:
+                self._row_of |= dict.fromkeys(map(_values, sides), len(likelihoods))
+                likelihoods.append(probabilities(sum(side.fit for side in case) for case in _fits(sides).values()))
+        self._prior = SpreadPrior(likelihoods)
+
+    def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
+        """The probability of each of the ``FACTORS`` for these sides, by the other rows."""
+        return self._prior.without({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
+
+
 def compare(
     old: Sequence[Estimate],
     new: Sequence[Estimate],
@@ -230,15 +259,14 @@ def compare(
     *,
     more_is_faster: bool = False,
     narrow: float = NARROW,
-    least_spread: float = 0.0,
+    shared: SharedNoise | None = None,
 ) -> Change:
-    """Compare one figure of the old runs with that of the new ones. ``more_is_faster`` is for rates.
-    ``least_spread`` is the spread that other runs under the same conditions have shown."""
+    """Compare one figure of the old runs with that of the new ones. ``more_is_faster`` is for rates."""
     plain = [fmean(run.value for run in side) for side in (old, new)]
     old, new = _usable(old), _usable(new)
     if not old or not new:
         return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
-    cases, weights = _cases((old, new), least_spread)
+    cases, weights = _cases((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
     below = _half_width([theirs.error_above(ours) for ours, theirs in cases], weights, level)
     above = _half_width([ours.error_above(theirs) for ours, theirs in cases], weights, level)
@@ -251,14 +279,7 @@ def compare(
         speed = Speed.SAME if max(-math.expm1(low), math.expm1(high)) <= narrow else Speed.UNKNOWN
     else:
         speed = Speed.FASTER if (low > 0) == more_is_faster else Speed.SLOWER
-    return Change(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed)
-
-
-def pooled_spread(groups: Sequence[Sequence[Estimate]]) -> float:
-    """The spread within several groups of repeated runs; 0 without repetitions. The few runs of one group can agree by
-    chance, even on a noisy machine."""
-    variances = [stdev(run.value for run in runs) ** 2 for runs in map(_usable, groups) if len(runs) > 1]
-    return math.sqrt(fmean(variances or [0.0]))
+    return Change(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed, level)
 
 
 def typical(runs: Sequence[Estimate], level: float = 0.05) -> Range:
@@ -298,13 +319,26 @@ def _usable(runs: Sequence[Estimate]) -> list[Estimate]:
     return [run for run in runs if math.isfinite(run.error)]
 
 
-def _cases(sides: Sequence[Sequence[Estimate]], least_spread: float = 0.0) -> tuple[list[list[_Side]], list[float]]:
-    """The sides for each possible spread, and how probable that spread is after these runs."""
-    expected = fmean(min(max(run.spread, least_spread), UNSTEADY) for side in sides for run in side)
-    cases = [[_Side.of(side, spread) for side in sides] for spread in _SPREADS]
-    fits = [_prior(at, expected) + sum(side.fit for side in case) for at, case in zip(_SPREADS, cases, strict=True)]
-    best = max(fits)
-    return cases, [math.exp(fit - best) for fit in fits]
+def _values(runs: Sequence[Estimate]) -> tuple[float, ...]:
+    return tuple(run.value for run in runs)
+
+
+def _fits(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_Side]]:
+    """Fit each side at every candidate spread."""
+    expected = fmean(min(run.spread, UNSTEADY) for side in sides for run in side)
+    return {expected * factor: [_Side.of(side, expected * factor) for side in sides] for factor in FACTORS}
+
+
+def _cases(
+    sides: Sequence[Sequence[Estimate]], shared: SharedNoise | None = None
+) -> tuple[list[list[_Side]], list[float]]:
+    """The fits at every candidate spread, and their posterior weights. The prior falls steeply above ``UNSTEADY``."""
+    fits, prior = _fits(sides), (shared or SharedNoise([sides])).prior_for(sides)
+    weights = probabilities(
+        math.log(probability) - math.log1p((spread / UNSTEADY) ** 4) + sum(side.fit for side in case)
+        for probability, (spread, case) in zip(prior, fits.items(), strict=True)
+    )
+    return list(fits.values()), weights
 
 
 def _half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
@@ -315,12 +349,6 @@ def _half_width(errors: Sequence[float], weights: Sequence[float], level: float)
         outside = fmean([math.erfc(middle / error / math.sqrt(2)) for error in errors], weights)
         low, high = (middle, high) if outside > level else (low, middle)
     return high
-
-
-def _prior(spread: float, expected: float) -> float:
-    """The logarithm of a spread's probability before the runs are compared: log-normal around the expected one, and
-    falling steeply above ``UNSTEADY``."""
-    return -((math.log(spread / expected) / _DOUBT) ** 2) / 2 - math.log1p((spread / UNSTEADY) ** 4)
 
 
 def _normal_value(level: float) -> float:

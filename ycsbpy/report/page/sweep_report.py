@@ -14,7 +14,7 @@ from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import file_page
-from ycsbpy.report.server_changes import change_tables, server_changes
+from ycsbpy.report.server_changes import change_table, change_title, server_changes
 from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of, overall_table, with_names_of_servers
 from ycsbpy.report.topics import Topic
@@ -78,11 +78,15 @@ def sweep_report(result: SweepResult) -> str:
         *(f"<p>{escape(text)}</p>" for text in verdicts),
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
-    for title, cells in change_tables(server_changes(result.variants)):
-        parts.append(f"<h2>{escape(title)}</h2>\n{_table(cells, 'comparison')}")
-    figures = _table(result.table(), "operations variants", rare=(1, 4))
-    if overall := overall_table(result):
-        figures += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
+    if changes := server_changes(result.variants):
+        parts.append(f"<h2>{escape(change_title(changes))}</h2>\n{_table(change_table(changes), 'comparison')}")
+        others = overall_table(result, ("qps", "mean", "p50", "p99"))
+        rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]
+        figures = _table(rows, "operations") if rows else ""
+    else:
+        figures = _table(result.table(), "operations variants", rare=(1, 4))
+        if overall := overall_table(result):
+            figures += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
     figures += _servers(result.rows) + _limits(result.rows)
     figures += _paragraphs("Database calls", flows_of(result.rows))
     if not result.variants[0].values:
@@ -102,6 +106,7 @@ def sweep_report(result: SweepResult) -> str:
 
 def _table(cells: Sequence[Sequence[str]], kind: str, rare: Sequence[int] = ()) -> str:
     head, *rows = ([escape(cell) for cell in row] for row in cells)
+    rows = [[name if any(rest) else f"<b>{name}</b>", *rest] for name, *rest in rows]
     return table(head, rows, kind=kind, rare=rare)
 
 

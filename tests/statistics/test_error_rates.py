@@ -1,0 +1,121 @@
+"""How often a release report finds a small regression, and how often it invents one. ``-s`` prints the shares."""
+
+import math
+import random
+from collections.abc import Callable
+from itertools import product
+from statistics import median
+from typing import NamedTuple
+
+import pytest
+
+from ycsbpy.report.server_changes import server_changes
+from ycsbpy.report.variants import Point, Variant
+from ycsbpy.statistics.comparison import BLOCKS, RATE, Range, SharedNoise, average, compare
+
+
+class Noise(NamedTuple):
+    """The spread between the runs of a row, the loss from the first run to the last, and the share of slow runs."""
+
+    spread: Callable[[int, random.Random], float] = lambda *_: 0.01
+    drift: float = 0.0
+    outliers: float = 0.0
+
+
+STEADY = Noise()
+NOISES = {
+    "steady": STEADY,
+    "all rows 10 %": Noise(lambda *_: 0.1),
+    "a quarter 3 %": Noise(lambda row, _: 0.03 if row % 4 == 3 else 0.01),
+    "a quarter 10 %": Noise(lambda row, _: 0.1 if row % 4 == 3 else 0.01),
+    "log-normal": Noise(lambda _, rng: 0.02 * rng.lognormvariate(0, 0.7)),
+    "drift": Noise(drift=0.1),
+    "outliers": Noise(outliers=0.05),
+    "everything": Noise(lambda _, rng: 0.01 * rng.lognormvariate(0, 0.7), drift=0.03, outliers=0.05),
+}
+
+
+def run(rng, spread, level=0.0):
+    """The blocks of a run differ by 3 %."""
+    estimate = average([rng.gauss(1, 0.03) for _ in range(BLOCKS)])
+    return estimate._replace(value=estimate.value + rng.gauss(level, spread))
+
+
+def report(rng, rows, noise=STEADY, drop=0.0, repeat=3):
+    """The changes of a sweep in whose first row the new server's throughput drops. The p95 varies independently of the
+    throughput, which is the worst case for false verdicts."""
+    spreads = [noise.spread(row, rng) for row in range(rows)]
+    points = {variant: [] for variant in product(range(rows), ("old", "new"))}
+    order = list(points) * repeat
+    for index, (row, server) in enumerate(order):
+        level = -noise.drift * index / len(order) - (rng.random() < noise.outliers) * rng.uniform(0.05, 0.3)
+        planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
+        p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
+        points[row, server].append(Point("", figures={RATE: run(rng, spreads[row], level + planted), "p95": p95}))
+    return server_changes([Variant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points])
+
+
+def share_found(reports, rows, **settings):
+    rng = random.Random(1)
+    return sum(report(rng, rows, **settings)[0].verdict == "slower" for _ in range(reports)) / reports
+
+
+def share_false(reports, rows, noise):
+    rng = random.Random(1)
+    verdicts = ({each.verdict for each in report(rng, rows, noise)} for _ in range(reports))
+    return sum(bool(each & {"slower", "faster"}) for each in verdicts) / reports
+
+
+@pytest.fixture(autouse=True)
+def without_intervals_of_variants(monkeypatch):
+    """No verdict depends on them, and they would take half of the time."""
+    monkeypatch.setattr("ycsbpy.report.variants.typical", lambda *_: Range(1, 1, 1))
+
+
+def test_a_small_sample_of_reports():
+    assert share_found(20, 12, drop=0.05) >= 0.8
+    assert share_false(40, 4, NOISES["everything"]) <= 0.05
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("rows", [4, 12, 30])
+def test_a_drop_of_five_percent_is_found(rows):
+    share = share_found(300, rows, drop=0.05)
+    print(f"{rows} rows: found in {share:.1%}")
+    assert share >= 0.8
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("noise", NOISES)
+@pytest.mark.parametrize(("rows", "reports"), [(4, 1000), (12, 400), (30, 200)])
+def test_equal_servers_rarely_differ(rows, reports, noise):
+    share = share_false(reports, rows, NOISES[noise])
+    print(f"{rows} rows, {noise}: false in {share:.1%}")
+    assert share <= 0.05
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("rows", [1, 4])
+def test_the_detectable_drop_and_the_advised_repetitions_hold(rows):
+    rng, noise = random.Random(2), Noise(lambda *_: 0.03)
+    changes = [report(rng, rows, noise)[0].change for _ in range(50)]
+    drop = 1 - 1 / median(each.detectable_factor for each in changes)
+    repeat = math.ceil(median(each.runs_to_show(0.05) for each in changes))
+    shares = (
+        share_found(200, rows, noise=noise, drop=drop),
+        share_found(200, rows, noise=noise, drop=0.05, repeat=repeat),
+    )
+    print(f"{rows} rows: {drop:.1%}, or 5% with {repeat} repetitions, are found in", shares)
+    assert all(0.75 <= share <= 0.97 for share in shares)
+
+
+def test_a_sweep_of_one_row_has_the_method_of_compare():
+    rng = random.Random(1)
+    sides = [[run(rng, 0.01) for _ in range(3)] for _ in range(2)]
+    assert compare(*sides, 0.05, shared=SharedNoise([sides])) == compare(*sides, 0.05)
+
+
+def test_a_noisy_row_keeps_its_wide_interval_among_steady_ones():
+    steady, *_, noisy = (each.change for each in report(random.Random(1), 12, NOISES["a quarter 10 %"])[:12])
+    assert steady.high - steady.low < 0.15
+    assert noisy.high - noisy.low > 0.3
