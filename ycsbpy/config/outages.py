@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["load_backoff", "max_load_outage"]
+__all__ = ["load_backoff", "max_load_outage", "max_timed_run_outage"]
 
 _BACKOFF_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_LOAD_OUTAGE_S = 600.0
@@ -28,3 +28,9 @@ def max_load_outage(config: Config) -> float:
     if load_backoff(config) and not config.was_set("giveupafter"):
         return _MAX_LOAD_OUTAGE_S
     return config.number("giveupafter")
+
+
+def max_timed_run_outage(config: Config) -> float:
+    """The same for a run with a time limit. A run that allows all errors may be meant to measure an outage."""
+    allows_outage = config.as_go_ycsb or config.allowed_errors().percent == 100
+    return 0.0 if allows_outage and not config.was_set("giveupafter") else config.number("giveupafter")

@@ -581,7 +581,9 @@ _RUN_PROPERTIES = (
         "giveupafter",
         Kind.DURATION,
         "60",
-        "A phase ends with exit code 1 after this many seconds without a successful operation; 0 means never.",
+        "A phase ends with exit code 1 after this many seconds without a successful operation; 0 means never. Unless "
+        "you set this, a load that has made progress waits for 10 minutes, and a timed run that allows all errors "
+        "waits until its end.",
         _RUN,
         minimum=0,
         maximum=1e9,
@@ -604,7 +606,8 @@ _RUN_PROPERTIES = (
         "core_workload_insertion_retry_limit",
         Kind.INT,
         "0",
-        "Maximum number of retries of a failed insert.",
+        "Maximum number of retries of a failed insert, after any error. Unless you set this, a load retries transient "
+        "errors until it gives up.",
         _RUN,
         _BOTH,
         minimum=0,

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 __all__ = ["GENERATED", "main", "properties_page", "workload_template"]
 
 _WIDTH = 100
+_LEFT_UNSET = ("giveupafter", "core_workload_insertion_retry")
+"""Setting these, even to their defaults, changes how a load handles an outage."""
 _TEMPLATE_HEAD = """\
 The properties of workloads and of TiKV, with their defaults and meanings. Copy the ones that you need,
 or use this file and override some of them: ycsbpy run -P workload_template -p recordcount=1000 ...
@@ -118,7 +120,7 @@ def _template_entry(entry: Property) -> str:
     if refused := missing(entry):
         lines.append(_wrapped(f"not supported: {', '.join(refused)}"))
     if entry.default:
-        lines.append(format_properties([(entry.name, entry.default)]))
+        lines.append("#" * entry.name.startswith(_LEFT_UNSET) + format_properties([(entry.name, entry.default)]))
     others = [choice for choice in entry.choices if choice != entry.default and choice not in refused]
     others += [entry.example] if entry.example else []
     lines += ["#" + format_properties([(entry.name, other)]) for other in others]

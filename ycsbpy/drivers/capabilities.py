@@ -140,6 +140,8 @@ class Capabilities:
     """Lets ``open``, or a search of the catalog, say why it takes long."""
     expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Gives an ``insert`` with a time to live as its last argument, if the driver's settings allow one."""
+    replaces_records: Callable[[Any, str], bool] | None = None
+    """Whether an insert into this table replaces a record with its key, for a database in which that is not certain."""
     check_job: Callable[[Any, Intent], None] | None = None
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
     check_server: Callable[[Any, Intent], Awaitable[None]] | None = None

@@ -142,7 +142,9 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
     plan = _plan(document, merged)
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
-    return replace(merged, problems=problems_of(plan, merged, seen))
+    # Only a shard knows after which time it has given up.
+    gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == Kind.GAVE_UP}
+    return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in problems_of(plan, merged, seen)))
 
 
 def _later(part: Summary, origin_ns: int) -> Sequence[Window]:

@@ -89,6 +89,8 @@ async def run_phases(
             if keeper is not None:
                 await keeper.end(summary)
                 refused.check(summary)
+                if summary.accounting.ok == summary.accounting.planned:
+                    await stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
             await finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))

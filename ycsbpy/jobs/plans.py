@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.outages import load_backoff, max_load_outage
+from ycsbpy.config.outages import load_backoff, max_load_outage, max_timed_run_outage
 from ycsbpy.config.settings import RunSettings, is_cache
 from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
@@ -51,6 +51,8 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     )
     if job.command == "load":
         measured = with_steps(_with_load_retries(measured, job), job.workload)
+    elif settings.max_seconds or settings.stages:
+        measured = replace(measured, max_outage=max_timed_run_outage(job.config))
     if settings.stages:
         times = due_times(measured)
         assert times is not None

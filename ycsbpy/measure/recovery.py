@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.silences import has_answers
 from ycsbpy.wording import clock, counted, seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
@@ -102,8 +103,7 @@ def recovery_of(
     timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.text) for event in events)
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
-    failing = (window.start_ns for window in windows if any(map(_is_failure, window.series)))
-    faults = lost[:1] if conflicts else [*lost[:1], *islice(failing, 1)]
+    faults = lost[:1] if conflicts else [*lost[:1], *islice(_failure_starts(windows), 1)]
     if not faults:
         return None
     fault_ns, before, after, ended = min(faults), list[float](), list[tuple[int, float]](), Counter[str]()
@@ -123,6 +123,17 @@ def recovery_of(
     failed = ended["FAILED"] - conflicts
     recovery = Recovery(fault_ns, rate, worst, back_ns, failed, ended["UNKNOWN"], *_replicas(timed, fault_ns))
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
+
+
+def _failure_starts(windows: Iterable[Window]) -> Iterator[int]:
+    """When the fault behind each window with failures began. Operations may have waited for a timeout before they
+    failed, while nothing got a response."""
+    responded_ns = 0
+    for window in windows:
+        if waits_ns := [part.service.max_ns for name, part in window.series.items() if _is_failure(name)]:
+            yield min(window.start_ns, max(responded_ns, window.start_ns - max(waits_ns)))
+        if has_answers(window):
+            responded_ns = window.end_ns
 
 
 def _is_failure(series: str) -> bool:

@@ -15,7 +15,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
+from ycsbpy.drivers.transient_errors import TRANSIENT, TRANSIENT_FROM_START
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
@@ -223,6 +225,9 @@ def _make_engine(
         schedule=due_times(plan),
         catch_up=CATCH_UP[plan.catch_up],
         repeats_writes=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
+        backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff],
+        transient=TRANSIENT,
+        transient_from_start=TRANSIENT_FROM_START,
         batch_size=plan.batch,
         recorded_as=_kinds_to_record(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,

@@ -76,6 +76,9 @@ async def run_phase(
     ``start``, the phase begins together with those of other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
+    replaces_records = capabilities_of(unwrapped(driver)).replaces_records
+    if replaces_records is not None and not replaces_records(unwrapped(driver), workload.table):
+        plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff=()))  # or a record is there twice
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
@@ -261,7 +264,7 @@ class _PhaseRun:
         if self._dispenser.schedule:
             self._clients.look(window)
         counts = self._counts()
-        self._watch.look(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores)
+        self._watch.look(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
             Progress(

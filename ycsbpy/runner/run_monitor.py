@@ -18,6 +18,7 @@ from ycsbpy.runner.run_problems import (
     give_up_seconds,
     misses_of_empty_table,
     missing_records,
+    most_retried,
     suspected_mistakes,
 )
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy.measure.progress import Observer
-    from ycsbpy.measure.summary import ErrorCount
+    from ycsbpy.measure.summary import Attempts, ErrorCount
     from ycsbpy.runner.mistake_watch import InFlight
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -81,6 +82,7 @@ class Watch:
         begun: int,
         errors: Sequence[ErrorCount],
         lost: Sequence[LostStore] = (),
+        attempts: Attempts | None = None,
     ) -> None:
         """Check the phase. ``by_kind`` counts the operations that have ended, ``begun`` those that began. ``lost`` are
         the stores that the native engine cannot reach."""
@@ -98,7 +100,13 @@ class Watch:
             self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
         self._measure_standstill(now_ns, ended, begun)
         self._stores.update(now_ns, [*self._probed_stores(), *lost])
-        limit_ns = give_up_seconds(self._plan, ended, errors) * NS_PER_SECOND
+        plan = self._plan
+        limit_ns = give_up_seconds(plan, ended, errors) * NS_PER_SECOND
+        if plan.seconds and now_ns - self._began_ns > (plan.seconds + plan.give_up_after) * NS_PER_SECOND:
+            limit_ns = limit_ns or plan.give_up_after * NS_PER_SECOND  # a driver may never end its last operations
+        if plan.insert_retries.backoff and self._in_vain_ns >= STUCK_NS and (why := most_retried(attempts)):
+            until = f"it gives up after {limit_ns / NS_PER_SECOND:g} s" if limit_ns else "it does not give up"
+            self._tell_once(make_problem(Kind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}"))
         if self._stop.reason == INTERRUPT:
             limit_ns = min(limit_ns or PATIENCE_NS, PATIENCE_NS)
         if limit_ns and self._in_vain_ns >= limit_ns:

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.diagnosis import Diagnosis
-    from ycsbpy.measure.summary import ErrorCount, Summary
+    from ycsbpy.measure.summary import Attempts, ErrorCount, Summary
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = [
@@ -61,6 +61,7 @@ __all__ = [
     "missing_records",
     "mistakes_of",
     "most_frequent",
+    "most_retried",
     "problems_of",
     "started_late",
     "suspected_mistakes",
@@ -276,6 +277,12 @@ def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] 
     return f"; the most frequent error: {text}"
 
 
+def most_retried(attempts: Attempts | None) -> str:
+    """Like ``most_frequent``, for the errors of attempts that were retried."""
+    failed = attempts.failed if attempts else {}
+    return f"; the most frequent error: {max(failed, key=failed.__getitem__)}" if failed else ""
+
+
 def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
     """``calls`` are those of the operation that has failed; built-in operations have none."""
     if calls is None:
@@ -324,7 +331,8 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
         symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
         causes = [problem for problem in seen if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else most_frequent(summary.errors, summary.calls)
-        text = f"nothing succeeded for {give_up_seconds(plan, ended, summary.errors):g} s{why}"
+        limit_s = give_up_seconds(plan, ended, summary.errors) or plan.give_up_after
+        text = f"nothing succeeded for {limit_s:g} s{why or most_retried(summary.attempts)}; see --give-up-after"
         return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by == INCOMPLETE_STEP:
         text = (

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Kind, Problem, make_problem
@@ -17,10 +17,11 @@ from ycsbpy.tables.description import is_explicit
 from ycsbpy.tables.holes import Acknowledged, Holes, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.loaded_records import may_miss
+from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.refill import expires, kept_records
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadCheck"]
 
-"""The titles of the problems of a load whose records are gone, or may be."""
+T = TypeVar("T")
 
 _SAMPLE_S = 10.0
 _MOST_SEARCHES = 2
@@ -47,7 +48,7 @@ class LoadCheck:
     ) -> None:
         self._job, self._driver, self._table, self._keeper = job, driver, table, keeper
         self._is_complete = summary.accounting.ok == summary.accounting.planned
-        self._has_errors = bool(summary.errors)
+        self._has_errors = bool(summary.errors or (summary.attempts and "timeout" in summary.attempts.failed))
         self._share_gone = 0.0
         self._holes = Holes()
         self._why_unchecked = "the command was stopped"
@@ -96,23 +97,31 @@ class LoadCheck:
         earlier = await kept_records(self._driver, self._table, job.workload, keeper.earlier)
         records = Acknowledged(keeper.part, [*earlier, *disturbances.acknowledged()])
         if keeper.has_log:
-            await self._read_log(records)
+            await self._read_log(records, say)
             return
-        for _ in range(_MOST_SEARCHES):  # a server that is lost during a search can take records that were just read
-            servers_lost = disturbances.servers_lost
+
+        async def find_holes() -> None:
             search = HoleSearch(self._driver, job.workload, records, stretch_of(job.settings), say)
             self._holes = search.holes
             await search.find_all(disturbances.suspects)
+
+        for _ in range(_MOST_SEARCHES):  # a server that is lost during a search can take records that were just read
+            servers_lost = disturbances.servers_lost
+            await self._despite_outage(find_holes, say)
             if servers_lost == disturbances.servers_lost:
                 break
         await keeper.replace_suspects(self._holes.ranges)
 
-    async def _read_log(self, records: Acknowledged) -> None:
+    async def _despite_outage(self, call: Callable[[], Awaitable[T]], say: Callable[[str], None]) -> T:
+        """Only a complete load is worth waiting for."""
+        return await (retry_after_outage(call, self._table, self._job.config, say) if self._is_complete else call())
+
+    async def _read_log(self, records: Acknowledged, say: Callable[[str], None]) -> None:
         """The load does not count as complete until the log has shown that it is."""
         keeper = self._keeper
         proven_until = keeper.part.first
         try:
-            log = await self._table.load_log()
+            log = await self._despite_outage(self._table.load_log, say)
             assert log is not None
             for hole in filter(None, map(records.ranks, log.missing(range(keeper.earlier.start, keeper.part.end)))):
                 self._holes.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
@@ -153,6 +162,8 @@ class LoadCheck:
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not numbers_its_records(self._job.workload) and not self._keeper.has_log:
             first = self._keeper.part.record_at(0)
+            if self._is_complete and not self._job.workload.loaded_operations():  # it does not count its records
+                return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up")
             if all(place.stop <= first + 1 for place in self._keeper.disturbances.suspects.places):
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")

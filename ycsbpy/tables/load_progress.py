@@ -15,12 +15,14 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, as_in_releases
 from ycsbpy.tables.disturbances import Disturbances
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
+from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.suspects import Suspects
 from ycsbpy.tables.users import SILENT_S
 
@@ -142,7 +144,7 @@ class ProgressKeeper(Silent):
             new = replace(new, is_shared=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
         await table.delete(*outdated)
-        if reason := await table.write(DESCRIPTION, new.text()):
+        if reason := await self._write_despite_outage(DESCRIPTION, new.text(), say):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._first_of_note(parts)
         if not self.earlier:
@@ -194,6 +196,26 @@ class ProgressKeeper(Silent):
         self._is_exact = ended.done == ended.ok and ended.ok * self.part.batch == self._workload.loaded_operations()
         await self._write_soon()
 
+    async def ensure_stored(self, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """Write the last checkpoint again if an outage has kept it from being stored."""
+        text = await self._note()
+        is_outdated = self._table.known.get(self._name, text) != text
+        if is_outdated and (reason := await self._write_despite_outage(self._name, text, say)):
+            warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
+
+    async def _write_despite_outage(self, name: str, text: str, say: Callable[[str], None]) -> str:
+        """Like ``Table.write``: return why the note was not stored, or an empty string."""
+
+        async def write() -> None:
+            if reason := await self._table.write(name, text):
+                raise ClusterError(reason)
+
+        try:
+            await retry_after_outage(write, self._table, self._config, say)
+        except ClusterError as error:
+            return str(error)
+        return ""
+
     async def take_back(self, record: int) -> None:
         """Store that the records from this one on may be missing, whatever this or an earlier command has noted."""
         self._proven_until = record
@@ -218,6 +240,9 @@ class ProgressKeeper(Silent):
                 await self._write()
 
     async def _write(self) -> None:
+        await self._table.write(self._name, await self._note())
+
+    async def _note(self) -> str:
         part = self.part._replace(first=self._first, next=self._next)
         if (end := self._first if self.is_in_doubt else self._proven_until) is not None:
             part = part._replace(next=min(part.next, end))
@@ -226,7 +251,7 @@ class ProgressKeeper(Silent):
         note = {**FORMAT.marker, **part._asdict(), **suspects.for_note(), **self._more_of_note()}
         if self.needs_quiet and self._is_exact and end is None:
             note["exact"] = True
-        await self._table.write(self._name, json.dumps(note))
+        return json.dumps(note)
 
     async def _forget_progress_beyond(self, record: int) -> None:
         """Delete the notes of other shards, and of earlier commands, that count later records of this load."""
