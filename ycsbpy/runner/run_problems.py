@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.drivers.transient_errors import TRANSIENT
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
-from ycsbpy.measure.call_counts import reads_rows
+from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import WAITING_SHARE
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
 from ycsbpy.measure.mistakes import always_failing, mistake_problems, mistakes_among, rejected_statements
@@ -77,6 +77,7 @@ FOUND_IN_FIGURES = (
     Kind.LOAD_INCOMPLETE,
     Kind.RECORDS_NOT_FOUND,
     Kind.NOTHING_FOUND,
+    Kind.ROWS_NOT_FOUND,
     Kind.OPERATIONS_FAILED,
     Kind.OUTCOME_UNKNOWN,
     Kind.NO_ANSWERS,
@@ -134,7 +135,7 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         _stop_problem(plan, summary, seen),
         missing_records(plan, summary.by_kind),
         *_events(summary),
-        _nothing_found(summary),
+        _nothing_found(summary) or rows_not_found(summary.calls),
         failed_operations(plan, _reported(summary), summary.errors, summary.calls),
         silence,
         missed,
@@ -292,7 +293,7 @@ def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
         return f"although transactions were retried; let fewer clients compete for the same rows, or write {expect}"
     if calls.transactions:
         return f"nothing was retried, because it failed outside the transaction, or txn.retries is 0; write {expect}"
-    return f"only a transaction is retried: write transaction=True, and with it {expect}"
+    return f"nothing was retried: set txn.retries above 0, or write transaction=True, and with it {expect}"
 
 
 def _is_in_scenario(error: ErrorCount) -> bool:
