@@ -21,6 +21,7 @@ from ycsbpy.jobs.plans import phase_plans, with_steps
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.problems import Kind, has_problem, make_problem
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
@@ -91,6 +92,9 @@ async def run_phases(
                 refused.check(summary)
                 if summary.accounting.ok == summary.accounting.planned:
                     await stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
+            elif job.command == "load" and has_problem(summary.problems, Kind.CONNECTIONS_LOST):
+                text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
+                running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
             await finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))

@@ -162,8 +162,6 @@ class LoadCheck:
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not numbers_its_records(self._job.workload) and not self._keeper.has_log:
             first = self._keeper.part.record_at(0)
-            if self._is_complete and not self._job.workload.loaded_operations():  # it does not count its records
-                return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up")
             if all(place.stop <= first + 1 for place in self._keeper.disturbances.suspects.places):
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
