@@ -6,6 +6,7 @@ import re
 import pytest
 from click.testing import CliRunner
 
+from ycsbpy.cli.app import app
 from ycsbpy.cli.cmd_sweep import sweep as command
 from ycsbpy.config.config import load_config
 from ycsbpy.errors import UsageError
@@ -123,3 +124,9 @@ def test_the_databases_take_turns_before_other_values_change() -> None:
 
     plan = Plan.of(["workloadc"], [("database", ["memory", "tikv"]), ("threads", [1, 2])], configure, Options("memory"))
     assert [" ".join(run.case.values.values()) for run in plan.runs] == ["memory 1", "tikv 1", "memory 2", "tikv 2"]
+
+
+@pytest.mark.parametrize("databases", ["mysql://u:hunter2@a/x mysql://u:hunter2@b/x", "redis pg etcd"])
+def test_several_databases_get_the_flag_that_compares_them(databases) -> None:
+    result = CliRunner().invoke(app, f"sweep {databases} -P workloada --dry-run")
+    assert (result.exit_code, "--vary database=" in result.output, "hunter2" in result.output) == (2, True, False)

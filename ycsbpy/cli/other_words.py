@@ -104,6 +104,12 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
         flag = error.option_name
         return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command, arguments)}", error.ctx)
     extra = _EXTRA_ARGUMENTS.fullmatch(error.message)
+    if (
+        extra is not None
+        and command.name == "sweep"
+        and all(map(_is_database, (extra[1], error.ctx.params["database"])))
+    ):
+        return click.UsageError("Got several databases; to compare them, write --vary database=URL1,URL2", error.ctx)
     if extra is not None and "-P" in _usages(command):
         return click.UsageError(error.message + (_argument_hint(extra[1]) or _space_hint(error.ctx)), error.ctx)
     return error
