@@ -162,6 +162,17 @@ def test_a_server_is_not_called_slower_in_an_unfair_comparison(changes, verdict)
     assert (records(result)[1]["rate_verdict"], result.best) == (verdict, [])
 
 
+@pytest.mark.parametrize(("old", "new", "is_fair"), [(0, 66, False), (66, 0, False), (66, 66, True), (0, 1, True)])
+def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
+    old, new = (
+        report(speed, calls={"READ": replace(CALLS["READ"], calls=100, events={"missing rows": missing})})
+        for speed, missing in ((1, old), (0.5, new))
+    )
+    result = one_row(Point.of(old), Point.of(new))
+    assert records(result)[1]["rate_verdict"] == ("slower" if is_fair else "different work")
+    assert bool(result.best) == is_fair != ("different work" in str(compare_documents([old], [new]).warnings))
+
+
 @pytest.mark.parametrize(
     ("urls", "names"),
     [

@@ -3,25 +3,38 @@
 from __future__ import annotations
 
 import math
+from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
+from ycsbpy.measure.call_counts import missing_share
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.why import is_too_short
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.measured import NamedDocument
     from ycsbpy.statistics.comparison import Change
 
-__all__ = ["ClientPath", "assumed_spread", "detectable_drop", "different_paths", "is_limited_by_client", "some_of"]
+__all__ = [
+    "ClientPath",
+    "Hits",
+    "assumed_spread",
+    "detectable_drop",
+    "different_hits",
+    "different_paths",
+    "is_limited_by_client",
+    "some_of",
+]
 
 _ENOUGH_RUNS = 3
 _SMALL_DROP = 0.05
 """A typical regression between two releases of a database."""
 _MAX_ADVISED_RUNS = 30
+_MAX_HIT_DIFFERENCE = 0.02
 _MOST_NAMES = 4
 _PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
@@ -57,6 +70,28 @@ def different_paths(runs: Iterable[tuple[str, ClientPath]]) -> str:
         return ""
     places = "; ".join(f"{some_of(names[path])} ran {path}" for path in sorted(names, reverse=True))
     return f"{places}; Python adds more of its own time to each operation"
+
+
+class Hits(NamedTuple):
+    """The share of a run's requests that found their row. A request that finds none is far less work."""
+
+    share: float = 1.0
+    operations: int = 1
+
+    @classmethod
+    def of(cls, run: Summary) -> Hits:
+        operations = max(1, run.accounting.done)
+        return cls(1 - max(missing_share(run.calls), run.accounting.not_found / operations), operations)
+
+
+def different_hits(sides: Iterable[Sequence[Hits]]) -> str:
+    """A sentence if the runs of one side found fewer of their rows than chance explains; otherwise empty."""
+    totals = [Hits(fmean(run.share for run in runs), sum(run.operations for run in runs)) for runs in sides if runs]
+    low, high = min(totals, default=Hits()), max(totals, default=Hits())
+    error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
+    if high.share - low.share <= max(_MAX_HIT_DIFFERENCE * high.share, 4 * error):
+        return ""
+    return f"different work: some runs found {low.share:.1%} of their rows, and others {high.share:.1%}"
 
 
 def is_limited_by_client(named: NamedDocument) -> bool:

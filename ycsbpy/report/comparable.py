@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTIONS
+from ycsbpy.report.caveats import different_hits
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, facts_of, name_of
+from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, facts_of, has_changed_statements, name_of
 from ycsbpy.statistics.comparison import RATE, SharedNoise
 
 if TYPE_CHECKING:
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "by_test",
+    "different_work",
     "level_for_servers",
     "server_pairs",
     "server_variable",
@@ -41,6 +43,13 @@ def by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
         values = ((name, point.settings.get(name)) for name in names if name not in facts_of(point).unused)
         groups.setdefault((variant.values.get(WORKLOAD), *values), []).append(variant)
     return list(groups.values())
+
+
+def different_work(variants: Sequence[Variant]) -> str:
+    """Say how the work of variants with the same test and data size differed; empty if it did not."""
+    if has_changed_statements(variants):
+        return "the runs sent different statements"
+    return different_hits([facts_of(point).hits for point in each.points] for each in variants)
 
 
 def without_effect(variants: Sequence[Variant]) -> dict[str, str]:

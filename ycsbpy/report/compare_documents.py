@@ -14,8 +14,10 @@ from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import (
     ClientPath,
+    Hits,
     assumed_spread,
     detectable_drop,
+    different_hits,
     different_paths,
     is_limited_by_client,
     some_of,
@@ -109,6 +111,8 @@ def compare_documents(
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
     warnings += changed_statements([each.settings for each in runs])
+    if text := different_hits([Hits.of(each.run) for each in side if each.has_figures] for side in (old, new)):
+        warnings.append(text)
     warnings += _limits_of_clients(runs)
     warnings += _unequal_servers(runs)
     warnings += _embedded_warnings(runs)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.report.caveats import ClientPath, is_limited_by_client
+from ycsbpy.report.caveats import ClientPath, Hits, is_limited_by_client
 from ycsbpy.report.details import measured_servers
 from ycsbpy.report.model_changes import parameters_of_test
 from ycsbpy.report.statement_changes import blocking_command
@@ -41,6 +41,7 @@ class RunFacts:
     """The calls that all operations of a scenario made in the run's ``seconds``."""
     seconds: float = 0.0
     operations: int = 0
+    hits: Hits = field(default_factory=Hits)
     blocking_command: str = ""
     server: Setup | None = None
     """The settings of the database."""
@@ -67,6 +68,7 @@ class RunFacts:
             calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
             seconds=run.seconds,
             operations=run.accounting.done,
+            hits=Hits.of(run),
             blocking_command=blocking_command(run),
             server=setup_of(run),
             has_writes=has_writes(run),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.report.comparable import (
     by_test,
+    different_work,
     level_for_servers,
     server_pairs,
     server_variable,
@@ -17,7 +18,7 @@ from ycsbpy.report.comparable import (
 )
 from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import Variant, figure_text, has_changed_statements, name_of
+from ycsbpy.report.variants import Variant, figure_text, name_of
 from ycsbpy.report.winner import limited_by_client
 from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
@@ -61,7 +62,7 @@ def _compare(old: Variant, new: Variant, figure: str, level: float, noise: Share
         return None, "failed"
     if figure not in old.figures or figure not in new.figures:
         return None, "not run"
-    if len(by_test([old, new])) > 1 or has_changed_statements([old, new]):
+    if len(by_test([old, new])) > 1 or different_work([old, new]):
         return None, "different work"
     if without_effect([old, new]):
         return None, "no effect"

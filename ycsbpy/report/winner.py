@@ -7,10 +7,17 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.report.caveats import some_of
-from ycsbpy.report.comparable import by_test, level_for_servers, shared_noise, throughput_figure, without_effect
+from ycsbpy.report.comparable import (
+    by_test,
+    different_work,
+    level_for_servers,
+    shared_noise,
+    throughput_figure,
+    without_effect,
+)
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import LEVEL, Variant, facts_of, has_changed_statements, name_of
+from ycsbpy.report.variants import LEVEL, Variant, facts_of, name_of
 from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
 if TYPE_CHECKING:
@@ -74,10 +81,7 @@ def _decision(
     by_rate = figure != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
-    reason = without_effect(rivals).get(first.name)
-    if has_changed_statements(rivals):
-        reason = "the runs sent different statements"
-    if reason:
+    if reason := different_work(rivals) or without_effect(rivals).get(first.name):
         return Decision(None, f"No best {subject}: {reason}")
     if limited_by_client(others):  # any of them could be ahead with a faster client
         limited = limited_by_client(rivals)
