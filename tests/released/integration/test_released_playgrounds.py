@@ -110,6 +110,14 @@ def test_the_data_of_the_fourth_release(tmp_path):
         assert "record 10" in command(playground, "tokens", *resume, "-p", "api_token=X-secret")
 
 
+def test_the_data_of_a_store_in_sqlite(tmp_path):
+    with Playground(kv=1, backend="minicluster", data_dir=unpacked("dd26457a", "playground", tmp_path)) as playground:
+        for table, kind in (("txn", "tikv.type=txn"), ("plain", "tikv.type=raw")):
+            assert "20 of 20 records" in command(playground, table, "verify", "data", "-p", kind)
+            assert "20 keys and its manifest" in command(playground, table, "drop", "--yes", "-p", kind)
+    assert (tmp_path / "tikv-0/db").read_bytes().startswith(b"SQLite")
+
+
 def hide_rocksdb(monkeypatch, folder):
     """New processes find no ``rocksdict``."""
     (folder / "sitecustomize.py").write_text("import sys\nsys.modules['rocksdict'] = None\n")

@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+import zlib
 from contextlib import ExitStack, suppress
 from urllib.parse import urlsplit
 
@@ -17,6 +18,8 @@ from slow_proxy import Proxy
 from ycsbpy import read_document
 from ycsbpy.cli.app import app
 
+TIMESTAMP = r"\d{4}-\d\d-\d\d \d\d:[\d:.]+"
+
 on_sql = pytest.mark.parametrize("kind", [PostgreSQL, MariaDB], ids=lambda kind: kind.name)
 
 
@@ -30,9 +33,9 @@ class RestoredDatabase(AppDatabase):
     def restore(self, dump):
         """A restore gives the objects new numbers, so their identities in the notes are replaced."""
         self.sql(dump)
-        for text in self.sql("SELECT note FROM ycsbpy_notes WHERE name = 'created'").splitlines():
+        for text in self.sql("SELECT note FROM ycsbpy_notes WHERE name IN ('created', 'kept')").splitlines():
             note = json.loads(text)
-            for table, identity in note["tables"].items():
+            for table, identity in note.get("tables", {}).items():
                 note["tables"][table] = self.identity_now("table", table, identity)
             for each in note.get("objects", ()):
                 each["identity"] = self.identity_now(each["kind"], each["name"], each["identity"])
@@ -48,6 +51,20 @@ class RestoredDatabase(AppDatabase):
             f"WHERE table_schema = '{self.name}' AND table_name = '{name}'"
         )
         return re.sub(r"/\d+/\d+$", number_and_time, identity)
+
+    def row_digests(self):
+        """A digest of each table's rows, without their timestamps."""
+        rows = {name: re.sub(TIMESTAMP, "", self.sql(f"SELECT * FROM {name}")) for name in self.tables()}
+        return {
+            name: zlib.crc32(repr(sorted(map(str.split, text.splitlines()))).encode()) for name, text in rows.items()
+        }
+
+    def index_names(self):
+        if self.is_mysql:
+            return self.sql(
+                "SELECT index_name FROM information_schema.statistics WHERE table_schema = DATABASE()"
+            ).split()
+        return self.sql("SELECT indexname FROM pg_indexes").split()
 
     def assert_is_empty(self):
         schema = "public" if self.server.database == "pg" else self.name
@@ -69,6 +86,11 @@ def later_files(tmp_path_factory):
 @pytest.fixture
 def files_0_6(tmp_path):
     return unpacked("c8ebf5db", "servers", tmp_path)
+
+
+@pytest.fixture
+def files_0_7(tmp_path):
+    return unpacked("dd26457a", "servers", tmp_path)
 
 
 @pytest.fixture
@@ -273,6 +295,72 @@ def test_a_table_of_the_user_that_0_6_has_listed_stays(restored, files_0_6, monk
     database = restored("depot-renamed", files_0_6, "released_depot")
     assert "orders_saved" in command(database.address, f"drop -P {files_0_6 / 'depot.py'} --yes")
     assert database.sql("SELECT COUNT(*) FROM orders_saved") == "2"
+
+
+@on_sql
+@pytest.mark.parametrize(("model", "verdict"), [("oltp", "all 40 rows"), ("tpcb", "20 payments"), ("tpcc", "hold")])
+@pytest.mark.each_value_once
+def test_a_model_of_0_7(restored, files_0_7, model, verdict):
+    database = restored(model, files_0_7)
+    assert "dropdata" in command(database.address, f"load -P {model}", 2)
+    baseline = files_0_7 / f"{database.server.name}.{model}.json"
+    assert "p99" in command(database.address, f"run -P {model} -p operationcount=5 --threads 1 --baseline {baseline}")
+    run_verify_and_drop(database.address, model, verdict)
+    database.assert_is_empty()
+
+
+@on_sql
+@pytest.mark.parametrize(
+    "name", ["oltp-half", "oltp-gap", "oltp-unindexed", "tpcb-half", "tpcc-stock", "tpcc-orders", "tpcc-unindexed"]
+)
+@pytest.mark.each_value_once
+def test_a_killed_load_of_0_7_gets_the_rows_that_the_release_would_write(restored, files_0_7, name):
+    database, model = restored(name, files_0_7), name.partition("-")[0]
+    verdict, indexes = {
+        "oltp": ("rows", {"oltp_rows_k", "oltp_rows2_k"}),
+        "tpcb": ("5 payments", set()),
+        "tpcc": ("hold", {"tpcc_customer_names", "tpcc_history_payers"}),
+    }[model]
+    assert "--resume" in command(database.address, f"run -P {model} -p operationcount=5", 1)
+    command(database.address, f"load -P {model} --resume")
+    assert database.row_digests() == json.loads((files_0_7 / f"{database.server.name}.resumed.json").read_text())[name]
+    assert indexes <= set(database.index_names())
+    run_verify_and_drop(database.address, model, verdict)
+    database.assert_is_empty()
+
+
+@on_sql
+@pytest.mark.in_ci_with(kind=[MariaDB])
+def test_a_killed_load_of_0_7_is_dropped_with_its_batch_log(restored, files_0_7):
+    database = restored("oltp-gap", files_0_7)
+    command(database.address, "drop -P oltp --yes")
+    database.assert_is_empty()
+
+
+@on_sql
+@pytest.mark.in_ci_with(kind=[MariaDB])
+def test_a_killed_sweep_of_0_7_is_continued_and_drops_its_tables(restored, files_0_7):
+    database = restored("oltp-sweep", files_0_7, "released_sweep")
+    folder = files_0_7 / f"{database.server.name}.oltp.sweep"
+    continue_sweep(database, folder)
+    assert read_document(str(folder / "threadcount=2.1.json")).phases[0].accounting.ok == 10
+    database.assert_is_empty()
+
+
+@on_sql
+def test_a_table_that_a_run_of_0_7_has_emptied_is_not_taken_for_lost(restored, files_0_7):
+    database, run = restored("jobs", files_0_7), f"run -P {files_0_7 / 'jobs.py'} -p operationcount=1"
+    command(database.address, run)
+    database.sql("DELETE FROM ycsbpy_notes WHERE name = 'emptied'")
+    command(database.address, run, 1)
+
+
+@on_sql
+def test_a_table_that_0_7_has_noted_as_kept_stays(restored, files_0_7):
+    database = restored("audit", files_0_7, "released_audit")
+    assert "job_copy, which before_run" in command(database.address, f"drop -P {files_0_7 / 'audit.py'} --yes")
+    assert database.tables() == {"job_copy"}
+    assert database.sql("SELECT COUNT(*) FROM job_copy") == "10"
 
 
 @on_sql
