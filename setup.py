@@ -66,6 +66,13 @@ if switch("STATIC"):
 if switch("PORTABLE"):
     COMPILE += ["-DYCSBPY_PORTABLE=1"]
 
+MIN_MACOS = 11  # .ci/macos-syntax reads this line
+if sys.platform == "darwin":  # Python's own target can be as old as 10.9, which lacks parts of C++20's library
+    target = os.environ.get("MACOSX_DEPLOYMENT_TARGET") or sysconfig.get_config_var("MACOSX_DEPLOYMENT_TARGET") or 0
+    if int(str(target).partition(".")[0]) < MIN_MACOS:
+        print(f"Raising MACOSX_DEPLOYMENT_TARGET from {target} to {MIN_MACOS}.0, which ycsbpy needs.", file=sys.stderr)
+        os.environ["MACOSX_DEPLOYMENT_TARGET"] = f"{MIN_MACOS}.0"
+
 
 def compiles(program: str, *libraries: str) -> bool:
     """Whether the C++ compiler can compile and link this program."""
