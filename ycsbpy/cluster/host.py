@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.cluster import backends, monitor, statedir
 from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.control import ControlServer, dumps
+from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.marker import read_marker, write_marker
 from ycsbpy.cluster.ports import PortBook, usual_port
 from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
@@ -63,6 +64,8 @@ class Owner:
 
     owner_fd: int | None = None
     ready_fd: int | None = None
+    failure_logs: Path | None = None
+    """The folder that gets the servers' logs if the playground fails."""
 
     def tell(self, line: Mapping[str, Any]) -> None:
         """Send a line to the owner, if there is one. The owner reads no more lines after ``ready``, so the pipe is
@@ -165,11 +168,13 @@ class Host:
                 stack.push_async_callback(self._end, supervisor)  # before another playground can use the data
                 try:
                     await self._start(supervisor, before, data, ports, stack)
+                    await self._serve(data)
                 except YcsbpyError:
-                    if self._stopping.is_set():
+                    if self._stopping.is_set() and self._topology.phase is not Phase.RUNNING:
                         raise Interrupted("stopped before the playground was ready") from None
+                    if self._owner.failure_logs is not None:
+                        save_logs(data, self._topology.instances, self._owner.failure_logs)
                     raise
-                await self._serve(data)
 
     async def _start(
         self,
@@ -473,8 +478,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--spec", required=True)
     parser.add_argument("--owner-fd", type=int, required=True)
     parser.add_argument("--ready-fd", type=int, required=True)
+    parser.add_argument("--failure-logs", type=Path)
     arguments = parser.parse_args(argv)
-    owner = Owner(arguments.owner_fd, arguments.ready_fd)
+    owner = Owner(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
 
     def notify(line: str) -> None:
         print(line, flush=True)

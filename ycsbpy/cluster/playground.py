@@ -29,6 +29,7 @@ from ycsbpy.processes.child import OWNER_FD, READY_FD, Child, python_environment
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
 __all__ = ["Playground"]
 
@@ -49,6 +50,7 @@ class Playground:
         self._host: Child | None = None
         self._home: statedir.Home | None = None
         self._topology: Topology | None = None
+        self._failure_logs: Path | None = None
 
     @classmethod
     def attach(cls, tag: str = "", *, notify: Callable[[str], None] | None = None) -> Self:
@@ -98,6 +100,7 @@ class Playground:
             *[sys.executable, "-P", "-m", "ycsbpy.cluster.host", "--tag", home.tag],
             *["--owner-fd", OWNER_FD, "--ready-fd", READY_FD],
             *["--spec", control.dumps(spec.to_json())],
+            *(["--failure-logs", str(self._failure_logs)] if self._failure_logs else []),
         ]
         try:
             self._host = Child("playground", command, home.log, environment=python_environment())

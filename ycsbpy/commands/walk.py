@@ -8,26 +8,31 @@ The steps are: start, load, verify replication, load more, verify again, scale o
     assert proof.good
 
 Each step records its expectation, its result, its duration and detailed facts. The walk ends at the first step that
-fails. The cluster is always stopped, even if this process is killed, unless ``keep`` is set.
+fails, whose fact ``logs`` is a folder with the servers' logs. The cluster is always stopped, even if this process is
+killed, unless ``keep`` is set.
 """
 
 from __future__ import annotations
 
+import secrets
 import signal
 import sys
 import time
-from contextlib import ExitStack, nullcontext
+from contextlib import ExitStack, nullcontext, suppress
 from dataclasses import asdict, dataclass, field
+from pathlib import Path
 from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.verify_data import READ_EVERY_RECORD, count_records
 from ycsbpy.config import load_config
+from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import keep_old_names
-from ycsbpy.errors import ClusterError, YcsbpyError
+from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.jobs.bench import perform, verdict
 from ycsbpy.jobs.job import Job
@@ -43,7 +48,6 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Callable
     from contextlib import AbstractContextManager
-    from pathlib import Path
 
     from ycsbpy.config import Command
     from ycsbpy.measure.progress import Observer
@@ -154,6 +158,8 @@ def walk(
             walker.go(stack)
         except YcsbpyError as error:
             walker.proof.error = error
+            if error.exit_code != Interrupted.exit_code:
+                walker.keep_logs()
     return walker.proof
 
 
@@ -175,6 +181,17 @@ class _Walker:
         self._loading = loading
         self._progress = progress
         self._playground = Playground(plan.spec, notify=notify)
+        self._logs = state_folder() / f"walk-logs-{time.strftime('%Y%m%d')}-{secrets.token_hex(3)}"
+        self._playground._failure_logs = self._logs  # noqa: SLF001  hidden from users
+
+    def keep_logs(self) -> None:
+        """Save the servers' logs after a failed step, and say where they are."""
+        with suppress(ClusterError):  # a playground that did not start has saved them itself
+            topology = self._playground.topology
+            save_logs(Path(topology.data_dir), topology.instances, self._logs)
+        if self._logs.exists():
+            self.proof.steps[-1].facts["logs"] = str(self._logs)
+            self._notify(f"The servers' logs are in {self._logs}")
 
     def go(self, stack: ExitStack) -> None:
         plan = self.plan
