@@ -112,3 +112,12 @@ def test_files(tmp_path: Path) -> None:
     path.write_text("a = = b")
     with pytest.raises(UsageError, match="is not valid TOML"):
         read_toml(path)
+
+
+def test_pd_balances_by_size_with_ratios_that_it_accepts() -> None:
+    schedule = pd_config({})["schedule"]
+    assert schedule["region-score-formula-version"] == "v1"
+    assert 1 - 1 / 8000 < schedule["high-space-ratio"] < schedule["low-space-ratio"]  # 1 GB of 8 TB is enough
+    assert pd_config({"schedule": {"low-space-ratio": 0.9}})["schedule"]["high-space-ratio"] < 0.9
+    assert pd_config({"schedule": {"high-space-ratio": 0.5}})["schedule"]["high-space-ratio"] == 0.5
+    assert pd_config({"schedule": "wrong"})["schedule"] == "wrong"

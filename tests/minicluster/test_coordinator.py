@@ -138,8 +138,9 @@ def test_max_replicas_can_be_changed_while_it_runs() -> None:
     sim.check_replicated(3)
 
 
-def test_a_full_disk_is_relieved() -> None:
-    sim = Simulation(5, stores=3, schedule=PLAYGROUND.with_(low_space_ratio=0.8))
+def test_free_space_moves_no_replica() -> None:
+    """The stores measure their common disk at different times."""
+    sim = Simulation(5, stores=3, schedule=PLAYGROUND)
     sim.settle(quiet=20)
     sim.split(12)
     sim.settle(quiet=20)
@@ -156,4 +157,4 @@ def test_a_full_disk_is_relieved() -> None:
     sim.state.store_heartbeat = heartbeat  # type: ignore[method-assign]
     for _ in range(20):
         sim.second()
-    assert sim.counts()[1] < before
+    assert sim.counts()[1] == before

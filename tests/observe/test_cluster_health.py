@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ycsbpy.observe.health import Spread, balance, replication
+from ycsbpy.observe.placement import Rule
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
 ROLES = {"v": "Voter", "l": "Learner", "i": "IncomingVoter", "d": "DemotingVoter"}
@@ -186,7 +187,7 @@ BALANCE: list[tuple[str, Snapshot, dict[str, Any], list[str], str]] = [
         "no scheduler",
         snapshot("1,2,3,4", *[GOOD] * 6, schedulers=("balance-leader-scheduler",)),
         {},
-        ["scheduling is off"],
+        ["empty store", "scheduling is off"],
         "balance-region-scheduler was removed or paused",
     ),
     (
@@ -200,7 +201,7 @@ BALANCE: list[tuple[str, Snapshot, dict[str, Any], list[str], str]] = [
         "all scheduling halted",
         snapshot("1,2,3,4", *[GOOD] * 6, schedule={"halt-scheduling": "true"}),
         {},
-        ["scheduling is off"],
+        ["empty store", "scheduling is off"],
         "halt-scheduling is true",
     ),
     ("too little to spread", snapshot("1,2,3,4", GOOD), {"new_stores": [4]}, ["empty store"], "1 Region is too few"),
@@ -245,3 +246,19 @@ def test_spreads() -> None:
     assert Spread.of([4, 6, 5]) == Spread(4, 6, 0.4)
     assert Spread.of([0, 0]) == Spread(0, 0, 0)
     assert Spread.of([]) == Spread(0, 0, 0)
+
+
+def test_an_empty_store_fails_unless_pd_has_a_reason_to_leave_it_empty() -> None:
+    seen = snapshot("1,2,3,4", *[GOOD] * 20)
+    assert [(finding.kind, finding.stores) for finding in balance(seen).findings] == [("empty store", (4,))]
+    assert balance(replace(seen, stores={**seen.stores, 4: replace(seen.stores[4], _weight=0)})).good
+    for excused in (snapshot("1,2,3,4", GOOD), replace(seen, rules=(Rule(3, constraints=(("zone", "in", ("a",)),)),))):
+        assert balance(excused).good
+        assert "store 4 holds no Region" in balance(excused).warnings[0]
+
+
+def test_little_free_space_is_the_first_cause() -> None:
+    seen = snapshot("1,2,3,4", *[GOOD] * 20)
+    with_20_gib = {store.id: replace(store, score=6e9 + store.score) for store in seen.tikv_stores}
+    assert "50 GiB" in balance(replace(seen, stores=with_20_gib)).hints[0]
+    assert not balance(seen).hints

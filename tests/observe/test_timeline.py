@@ -22,7 +22,7 @@ class Told:
     def see(self, at_s: float, regions: int = 1, operators: int = 0, **stores: str) -> None:
         self.at_s = at_s
         named = stores or {"s1": "Up"}
-        facts = tuple(StoreFacts(int(name[1:]), f"h:{name[1:]}", state) for name, state in named.items())
+        facts = tuple(StoreFacts(int(name[1:]), f"h:{name[1:]}", state, 1) for name, state in named.items())
         self.timeline.add(Sample(0.0, facts, regions, operators))
 
     @property
@@ -103,6 +103,14 @@ def test_moves_between_two_looks_are_a_balance_too() -> None:
         told.at_s = second
         told.timeline.add(Sample(0.0, tuple(StoreFacts(n, "h", regions=count) for n, count in enumerate(held)), 6, 0))
     assert told.events == [(2, "balanced: PD has stopped moving Regions")]
+
+
+def test_a_rest_with_empty_stores_is_no_balance() -> None:
+    told, stores = Told(), tuple(StoreFacts(n, "h", regions=count) for n, count in enumerate([20, 20, 20, 0, 0]))
+    for second, operators in enumerate([0, 1, *[0] * 12]):
+        told.at_s = second
+        told.timeline.add(Sample(0.0, stores, 20, operators))
+    assert told.events == [(2, "2 stores still empty: PD has stopped moving Regions")]
 
 
 def test_a_long_time_gets_coarser_and_not_longer() -> None:

@@ -126,7 +126,7 @@ def balance(
     """Check that PD has spread the Regions over the stores and has finished moving them.
 
     Region counts need not be equal, because PD balances by its own score. The check passes if all Regions are fully
-    replicated, PD may move Regions but has no running operator, new stores hold Regions, and nothing changes for a
+    replicated, PD may move Regions but has no running operator, no store is left empty, and nothing changes for a
     while. The spread by count, size and score is shown. The exit code is 4 if the check fails.
     """
     result = _judge(
@@ -314,8 +314,11 @@ def _print(what: str, result: VerificationResult) -> None:
         if not snapshot.max_replicas:
             replicas = "the replicas that the placement rules ask for"
         leader = "" if reads is None or reads.without_key else ", and a leader"
+        spread = f"{'is' if single else 'are'} spread"
+        if (used := sum(bool(store.regions) for store in snapshot.tikv_stores)) < len(snapshot.tikv_stores):
+            spread = f"on only {used} of {len(snapshot.tikv_stores)} stores"
         sentence = {
             "replication": f"{'the' if single else 'each of'} {regions} has {replicas}{leader}",
-            "balance": f"{regions} {'is' if single else 'are'} spread, {replicas} each, and PD has nothing more to do",
+            "balance": f"{regions} {spread}, {replicas} each, and PD has nothing more to do",
         }[what]
         echo.show(f"{what}: {sentence}")

@@ -5,10 +5,12 @@ The flags are the same as in ``tiup playground``. The configuration has three la
 defaults for a playground, the user's file, and command-line flags. The defaults for a playground are:
 
 - ``max-open-files`` 256 in both RocksDB instances, because TiKV otherwise needs a limit of 50,152 files to start; no
-  reserved disk space, and no low-space checks in PD, because a laptop's disk is often nearly full; -
-  ``graceful-shutdown-timeout`` 0, because otherwise each TiKV takes up to 20 s to move its leaders when it stops; - no
-  merging in PD (``merge-schedule-limit`` 0), so that the small Regions of a demonstration remain; - with a small Region
-  size, shorter intervals for TiKV's split check and its heartbeats to PD.
+  reserved disk space, and no low-space checks in PD, because a laptop's disk is often nearly full;
+- PD's score formula v1 with a ``high-space-ratio`` of nearly 1, which balances by size alone. Below 50 GiB of free
+  space, the default formula balances the free space instead, which is the same for stores that share a disk;
+- ``graceful-shutdown-timeout`` 0, because otherwise each TiKV takes up to 20 s to move its leaders when it stops;
+- no merging in PD (``merge-schedule-limit`` 0), so that the small Regions of a demonstration remain;
+- with a small Region size, shorter intervals for TiKV's split check and its heartbeats to PD.
 
 ``max-replicas`` is always 3, PD's default. Newer TiUP releases set it to 1 for a single store, and then a cluster that
 is scaled out later never gets replicas.
@@ -18,6 +20,7 @@ from __future__ import annotations
 
 import re
 import tomllib
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -49,7 +52,12 @@ UNITS = {"": 1, "B": 1} | {
 SMALLEST_REGION = 4 * KIB
 
 PD_CONFIG: dict[str, Any] = {
-    "schedule": {"patrol-region-interval": "100ms", "low-space-ratio": 1.0, "merge-schedule-limit": 0},
+    "schedule": {
+        "patrol-region-interval": "100ms",
+        "low-space-ratio": 1.0,
+        "merge-schedule-limit": 0,
+        "region-score-formula-version": "v1",
+    },
     "replication": {"max-replicas": 3},
 }
 TIKV_CONFIG: dict[str, Any] = {
@@ -141,7 +149,11 @@ def tikv_command(program: Path, place: Place, endpoints: tuple[str, ...], config
 
 def pd_config(user: Mapping[str, Any]) -> dict[str, Any]:
     """The content of pd.toml."""
-    return merged(PD_CONFIG, user)
+    config = merged(PD_CONFIG, user)
+    with suppress(TypeError):  # PD names a setting of the wrong type
+        high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # PD requires the smaller one here
+        config = merged({"schedule": {"high-space-ratio": high_space_ratio}}, config)
+    return config
 
 
 def tikv_config(user: Mapping[str, Any], region_split_size: int) -> dict[str, Any]:

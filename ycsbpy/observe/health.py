@@ -5,7 +5,7 @@ them is the leader, none lags or is down, and there is no extra learner or unfin
 Regions cover each key exactly once. If placement rules ask for more than a number of voters, PD says whether the
 Regions fit them. Replicas must also be as far apart as the isolation level demands.
 
-*Balanced* means balanced by PD's rules, not equal counts: new stores hold Regions, everything is replicated, and PD may
+*Balanced* means balanced by PD's rules, not equal counts: no store is left empty, everything is replicated, and PD may
 move Regions but has no operator running. PD balances by its own score and tolerates some difference, so the spread is
 reported but is only a failure if the caller sets a tolerance. Whether the state lasts is checked in ``waiting``.
 """
@@ -28,6 +28,8 @@ __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replicatio
 
 EMPTY_MIB = 1
 EMPTY_MOVES_BELOW = 100
+MIN_REGIONS_TO_SHARE = 5
+"""PD may leave a store empty while no other store has this many Regions, because it tolerates small differences."""
 SHOWN = 5
 HALTED = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
@@ -152,12 +154,15 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     return replace(verdict, findings=tuple(findings), warnings=warnings, reads=reads)
 
 
+def _holds_replicas(snapshot: Snapshot, store_id: int) -> bool:
+    return any(peer.store_id == store_id for region in snapshot.regions for peer in region.peers)
+
+
 def _stores_problems(snapshot: Snapshot) -> Iterator[Finding]:
     if not snapshot.tikv_stores:
         yield Finding("no stores", "PD knows no TiKV store")
-    holding = {peer.store_id for region in snapshot.regions for peer in region.peers}
     for store in snapshot.tikv_stores:
-        if store.up and store.id in holding and (store.heartbeat_age_s or 0.0) > LATE_HEARTBEAT_S:
+        if store.up and (store.heartbeat_age_s or 0.0) > LATE_HEARTBEAT_S and _holds_replicas(snapshot, store.id):
             text = f"store {store.id} at {store.address} has sent PD no heartbeat for {store.heartbeat_age_s:.0f} s"
             yield Finding("late heartbeat", text, stores=(store.id,))
     seen: dict[str, int] = {}
@@ -304,6 +309,12 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
         "size": Spread.of([store.size_mib for store in stores]),
         "score": Spread.of([store.score for store in stores]),
     }
+    empty = [store.id for store in stores if store._lacks_regions and store.id not in new_stores]  # noqa: SLF001  ours
+    warnings = base.warnings
+    if reason := _reason_for_empty_stores(snapshot):
+        warnings += tuple(f"store {store_id} holds no Region; {reason}" for store_id in empty)
+    else:
+        new_stores = [*new_stores, *empty]
     findings = [*base.findings, *_new_store_problems(snapshot, new_stores)]
     findings += [Finding("scheduling is off", text) for text in _scheduling_off(snapshot)]
     if snapshot.operators:
@@ -317,22 +328,30 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
                 f"their mean; {tolerance:.0%} were allowed",
             )
         )
-    hints = tuple(dict.fromkeys([*base.hints, *_balance_hints(snapshot, stores, tolerance)])) if findings else ()
-    return Verdict(tuple(findings), hints, base.warnings, spreads)
+    low_space = tuple(_low_space_hints(snapshot, stores))
+    if not findings:
+        return Verdict((), (), warnings + low_space, spreads)
+    hints = tuple(dict.fromkeys([*base.hints, *low_space, *_balance_hints(snapshot, stores, tolerance)]))
+    return Verdict(tuple(findings), hints, warnings, spreads)
+
+
+def _reason_for_empty_stores(snapshot: Snapshot) -> str:
+    """Why PD may be right to leave a store without Regions; empty if each store should have some."""
+    if all(store.regions < MIN_REGIONS_TO_SHARE for store in snapshot.tikv_stores):
+        return "there are too few Regions for all stores"
+    if snapshot.rules and all(rule.constraints for rule in snapshot.rules):
+        return "the placement rules may exclude it"
+    return ""
 
 
 def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iterator[Finding]:
-    replicas: dict[int, int] = {}
-    for region in snapshot.regions:
-        for peer in region.peers:
-            replicas[peer.store_id] = replicas.get(peer.store_id, 0) + 1
     for store_id in new_stores:
         store = snapshot.stores.get(store_id)
         if store is None:
             yield Finding("store not there", f"PD knows no store {store_id}", stores=(store_id,))
         elif not store.up:
             yield Finding("store not up", f"store {store_id} is {store.state}", stores=(store_id,))
-        elif not replicas.get(store_id):
+        elif not _holds_replicas(snapshot, store_id):
             yield Finding("empty store", f"store {store_id} does not hold any Region yet", stores=(store_id,))
 
 
@@ -344,6 +363,17 @@ def _scheduling_off(snapshot: Snapshot) -> Iterator[str]:
         yield "region-schedule-limit is 0, so PD does not move Regions"
     if _halted(snapshot):
         yield HALTED
+
+
+def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[str]:
+    if count := sum(store._is_scored_by_free_space for store in stores):  # noqa: SLF001  ours
+        limit, setting = "high-space-ratio", "raise high-space-ratio"
+        if snapshot.schedule.get("region-score-formula-version") != "v1":
+            limit, setting = "50 GiB, or low-space-ratio", f"set region-score-formula-version to v1 and {setting}"
+        yield (
+            f"PD balances free disk space instead of Regions, because that of {counted(count, 'store')} is below its "
+            f"limit ({limit}): free some space, or {setting}"
+        )
 
 
 def _balance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: float | None) -> Iterator[str]:

@@ -50,11 +50,23 @@ class StoreFacts:
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     """With keys in lower case."""
     _has_sent_heartbeat: bool = field(default=True, compare=False, repr=False, kw_only=True)
+    _weight: float = field(default=1.0, compare=False, repr=False, kw_only=True)
 
     @property
     def up(self) -> bool:
         """Whether the store is alive and is not being removed."""
         return self.state == "Up"
+
+    @property
+    def _lacks_regions(self) -> bool:
+        """Whether the store is empty, although it is meant to hold Regions."""
+        is_reserved = self.tiflash or not self._weight or "specialuse" in self.labels
+        return self.up and not self.regions and not is_reserved
+
+    @property
+    def _is_scored_by_free_space(self) -> bool:
+        """With enough space, PD's formulas multiply the size by at most 257. A lack of space adds millions."""
+        return self.score * self._weight > 1000 * (self.size_mib + 1)
 
     def _has_changed_state(self, before: StoreFacts) -> bool:
         """PD reports a new store as Down until its first heartbeat. Coming up is then only a part of joining."""
@@ -64,7 +76,7 @@ class StoreFacts:
     def to_json(self) -> dict[str, Any]:
         """The fields that appear in reports and on the dashboard."""
         shape = asdict(self)
-        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["_has_sent_heartbeat"]
+        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["_has_sent_heartbeat"], shape["_weight"]
         return shape
 
 
@@ -202,6 +214,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
         heartbeat_age_s=age,
         tiflash=labels.get("engine", "").startswith("tiflash"),
         labels=labels,
+        _weight=float(status.get("region_weight", 1)),
         _has_sent_heartbeat=(heartbeat or "") > "1971",  # before that, PD has no time or the time 0
     )
 

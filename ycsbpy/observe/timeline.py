@@ -191,7 +191,9 @@ class Timeline:
             if self._rest_since is None:
                 self._rest_since = after.at_s
             elif after.at_s - self._rest_since >= REST_S:
-                self._event(Event(self._rest_since, "balance", "balanced: PD has stopped moving Regions"))
+                empty = sum(store._lacks_regions for store in after.stores)  # noqa: SLF001  ours
+                state = f"{counted(empty, 'store')} still empty" if empty else "balanced"
+                self._event(Event(self._rest_since, "balance", f"{state}: PD has stopped moving Regions"))
                 self._busy, self._rest_since = False, None
 
     def _event(self, event: Event) -> None:

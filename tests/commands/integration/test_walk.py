@@ -15,6 +15,7 @@ import pytest
 from browser import PROGRAM, visit
 from pdhelp import pd_post
 from processes import until
+from programs import HERE, compiled
 from replicas import replica_digests
 
 from ycsbpy.cluster import Playground, Spec, statedir
@@ -59,7 +60,14 @@ def begun(output: str) -> list[str]:
     return [before[5:23].strip() for before, after in pairs if before[:2] == ".." and before[5:23] == after[5:23]]
 
 
+@pytest.fixture
+def small_disk(monkeypatch: pytest.MonkeyPatch) -> None:
+    """New processes see under 20 GiB of free space, where PD's default score would not balance Regions."""
+    monkeypatch.setenv("LD_PRELOAD", str(compiled(HERE / "small_disk.cpp", flags=("-shared", "-fPIC"))))
+
+
 @pytest.mark.real
+@pytest.mark.usefixtures("small_disk")
 def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path, playground_flags: list[str]) -> None:
     proof_file = tmp_path / "proof.json"
     report = tmp_path / "walk.html"
@@ -85,6 +93,9 @@ def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path, playground_fla
             pd_post(playground.endpoints[0], "/config", **{"region-schedule-limit": 0})
             assert until(lambda: not take_snapshot(pd).operators)  # the workload went on, and so may PD
             snapshot = take_snapshot(pd)
+            free = [store["status"]["available"] for store in pd.get("/stores")["stores"]]
+        assert all(float(size.removesuffix("GiB")) <= 20 for size in free)
+        assert all(store.score == store.size_mib for store in snapshot.tikv_stores)
         assert len(snapshot.stores) == 5
         assert replication(snapshot).good
         for region in snapshot.regions:
@@ -199,6 +210,17 @@ def test_the_first_step_that_fails_is_named_and_ends_it(monkeypatch: pytest.Monk
     assert isinstance(proof.error, ClusterError)
     assert proof.steps[-1].saw == str(proof.error)
     assert proof.steps[-1].facts["good"] is False
+    assert statedir.homes() == []
+    logs = Path(proof.steps[-1].facts["logs"]).iterdir()
+    assert {log.name.partition(".")[0] for log in logs} == {"pd-0", "tikv-0", "tikv-1", "tikv-2"}
+
+
+def test_the_log_of_a_server_that_does_not_start_is_kept(tmp_path: Path) -> None:
+    program = tmp_path / "server"
+    program.write_text("#!/bin/sh\necho the cause\necho the last line\nexit 1\n")
+    program.chmod(0o755)
+    [step] = walk(Plan(spec=Spec(backend="binaries", pd_binpath=program, kv_binpath=program))).steps
+    assert "the cause" in Path(step.facts["logs"], "pd-0.output.log").read_text()
     assert statedir.homes() == []
 
 

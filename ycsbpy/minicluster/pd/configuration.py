@@ -148,7 +148,7 @@ _FIXED: dict[str, Json] = {
         "leader-schedule-policy": "count",
         "hot-region-schedule-limit": 4,
         "hot-region-cache-hits-threshold": 3,
-        "region-score-formula-version": "v2",
+        "region-score-formula-version": "v1",
         "scheduler-max-waiting-operator": 5,
         "store-limit-version": "v1",
     },
@@ -175,7 +175,8 @@ class Configuration:
         self._storage = storage
         self._changed: Json = {}
         self.schedule = schedule
-        self.change(storage.load("config") or {})
+        stored = storage.load("config") or {}  # releases before 0.8.0 could store the score formula v2
+        self.change({name: value for name, value in stored.items() if not name.endswith("score-formula-version")})
 
     def change(self, items: Json, section: str = "") -> Schedule:
         """Change several settings atomically and return the new schedule. Their names may include the section. Raises

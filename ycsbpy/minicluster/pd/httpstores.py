@@ -122,14 +122,13 @@ class _Stores:
     def _shapes(self, stores: list[StoreInfo]) -> list[Json]:
         loads = self._state.loads()
         views = self._pd.coordinator.view(loads).stores
-        low = self._pd.coordinator.schedule.low_space_ratio
         now, down = self._now()
         return [
             httpjson.store(
                 info,
                 loads[info.meta.id],
                 state_name=info.state_name(now, down),
-                region_score=region_score(views[info.meta.id], 0, low),
+                region_score=region_score(views[info.meta.id]),
                 leader_score=leader_score(views[info.meta.id]),
             )
             for info in stores

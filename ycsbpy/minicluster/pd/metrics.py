@@ -71,7 +71,6 @@ class _Collector:
         family = GaugeMetricFamily(
             "pd_scheduler_store_status", "Status of each store.", labels=["address", "store", "type"]
         )
-        low = self._pd.coordinator.schedule.low_space_ratio
         loads = self._pd.state.loads()
         for store in self._pd.coordinator.view().stores.values():
             if store.state == "Tombstone":
@@ -80,7 +79,7 @@ class _Collector:
             values = {
                 "region_count": store.regions,
                 "leader_count": store.leaders,
-                "region_score": region_score(store, 0, low),
+                "region_score": region_score(store),
                 "leader_score": leader_score(store),
                 "region_size": store.region_size,
                 "leader_size": loads[store.id].leader_size,

@@ -47,10 +47,9 @@ class Sampler(Protocol):
 
 def balance_region(cluster: Cluster, sampler: Sampler) -> Operator | None:
     """Build the operator that moves one replica from a fuller store to an emptier one, or return ``None``."""
-    low = cluster.schedule.low_space_ratio
 
     def score(store: StoreView) -> float:
-        return region_score(store, store.region_influence, low)
+        return region_score(store, store.region_influence)
 
     tolerance = cluster.tolerant_size()
     stores = sorted((s for s in cluster.stores.values() if s.state != "Tombstone"), key=lambda s: (-score(s), s.id))
@@ -61,7 +60,7 @@ def balance_region(cluster: Cluster, sampler: Sampler) -> Operator | None:
             for target in reversed(stores[position + 1 :]):
                 free = info.region.peer_on(target.id) is None and can_add_replica(target, cluster.schedule)
                 isolated = cluster.isolation_gain(roles_by_store(info.region), source.id, target.id) >= 0
-                if free and isolated and _reduces_imbalance(source, target, tolerance, low):
+                if free and isolated and _reduces_imbalance(source, target, tolerance):
                     return _move(cluster, info, source, target)
     return None
 
@@ -82,7 +81,7 @@ def _candidates(cluster: Cluster, source: StoreView, sampler: Sampler) -> list[R
     return chosen + sampler.sample(leaders, min(MAX_SAMPLES - len(chosen), len(leaders)))
 
 
-def _reduces_imbalance(source: StoreView, target: StoreView, tolerance: int, low: float) -> bool:
+def _reduces_imbalance(source: StoreView, target: StoreView, tolerance: int) -> bool:
     """PD's ``shouldBalance``: whether the source would still be fuller after the move, including running operators and
     the tolerance."""
     source_influence, target_influence = source.region_influence, target.region_influence
@@ -90,8 +89,8 @@ def _reduces_imbalance(source: StoreView, target: StoreView, tolerance: int, low
         source_influence = -source_influence
     if target_influence < 0:
         target_influence = -target_influence
-    source_score = region_score(source, source_influence * 5 - tolerance, low)
-    return source_score > region_score(target, target_influence * 5 + tolerance, low)
+    source_score = region_score(source, source_influence * 5 - tolerance)
+    return source_score > region_score(target, target_influence * 5 + tolerance)
 
 
 def _move(cluster: Cluster, info: RegionInfo, source: StoreView, target: StoreView) -> Operator | None:

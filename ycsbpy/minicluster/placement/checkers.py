@@ -57,7 +57,7 @@ def _pick_store(cluster: Cluster, info: RegionInfo, instead_of: int = 0) -> Stor
         candidates,
         key=lambda store: (
             -cluster.isolation(store.id, taken - {instead_of}),
-            region_score(store, store.region_influence, schedule.low_space_ratio),
+            region_score(store, store.region_influence),
             store.id,
         ),
         default=None,
@@ -142,7 +142,7 @@ def _extra_replicas(cluster: Cluster, info: RegionInfo) -> Operator | None:
 
     def rank(peer: Peer) -> tuple[bool, bool, float, float, int]:
         store = cluster.stores.get(peer.store_id)
-        score = region_score(store, store.region_influence, schedule.low_space_ratio) if store else 0.0
+        score = region_score(store, store.region_influence) if store else 0.0
         isolation = cluster.isolation(peer.store_id, (voter.store_id for voter in voters))
         return (peer.id not in unhealthy, peer.id == leader, isolation, -score, peer.id)
 
