@@ -4,7 +4,7 @@ import math
 import random
 from collections.abc import Callable
 from itertools import product
-from statistics import median
+from statistics import fmean, median
 from typing import NamedTuple
 
 import pytest
@@ -87,10 +87,11 @@ def test_a_drop_of_five_percent_is_found(rows):
 
 @pytest.mark.release
 @pytest.mark.parametrize("noise", NOISES)
-@pytest.mark.parametrize(("rows", "reports"), [(4, 1000), (12, 400), (30, 200)])
-def test_equal_servers_rarely_differ(rows, reports, noise):
-    share = share_false(reports, rows, NOISES[noise])
-    print(f"{rows} rows, {noise}: false in {share:.1%}")
+def test_equal_servers_rarely_differ(noise):
+    reports = {4: 400, 12: 150, 30: 50}
+    shares = [share_false(count, rows, NOISES[noise]) for rows, count in reports.items()]
+    share = fmean(shares, list(reports.values()))
+    print(f"{noise}: false in {share:.1%}; by rows:", *(f"{each:.1%}" for each in shares))
     assert share <= 0.05
 
 

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.variants import Variant
 
 __all__ = [
+    "DATA_SIZE",
     "by_test",
     "different_work",
     "level_for_servers",
@@ -26,16 +27,16 @@ __all__ = [
     "without_effect",
 ]
 
-_THROUGHPUT_LEVEL, _LATENCY_LEVEL = 0.02, 0.01
+_THROUGHPUT_LEVEL, _LATENCY_LEVEL = 0.02, 0.005
 """At most 5 % of the reports on equal servers may name a change. The rest is for noise that the model lacks."""
 _TEST = {"command", WORKLOAD, *PROPORTIONS, "minscanlength", "maxscanlength", "scanlengthdistribution"}
-_DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
+DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
 
 def by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
     """Group measured variants by their test and the size of their data."""
     points = [variant.points[-1] for variant in variants]
-    defining = _TEST.union(_DATA_SIZE, *(facts_of(point).test_parameters for point in points))
+    defining = _TEST.union(DATA_SIZE, *(facts_of(point).test_parameters for point in points))
     names = differing([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
     groups: dict[object, list[Variant]] = {}

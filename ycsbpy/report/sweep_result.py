@@ -6,6 +6,7 @@ import csv
 import io
 import math
 import re
+from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import cached_property
@@ -171,7 +172,7 @@ class SweepResult:
         parts = [[line for text in texts for line in wrapped(text)]]
         if changes := self._changes:
             parts.append([*wrapped(change_title(changes)), *table_lines(change_table(changes), numbers=(1, 2, 3))])
-            parts.append([line for text in _limits(self.rows) for line in wrapped(text)])
+            parts.append(wrapped(_limits_text(self.rows)))
         else:
             rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
             parts += [table_lines(cells, numbers=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
@@ -327,11 +328,11 @@ def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     return [(row.name, text) for row in rows if (text := flow_text(*_calls(row)))]
 
 
-def _limits(rows: Sequence[Variant]) -> Iterator[str]:
-    """A sentence for each bottleneck, with the variants that had it."""
-    for limit in dict.fromkeys(row.limit for row in rows if row.limit):
-        names = [row.name for row in rows if row.limit == limit]
-        yield f"Limited by: {limit} ({'all variants' if len(names) == len(rows) else some_of(names)})"
+def _limits_text(rows: Sequence[Variant]) -> str:
+    """Count the variants that had each bottleneck; empty if nothing was measured."""
+    counts = Counter(row.limit for row in rows if row.limit)
+    text = "; ".join(f"{limit} ({counted(count, 'variant')})" for limit, count in counts.most_common())
+    return text and f"Limited by: {text}"
 
 
 def _side(row: Variant) -> Side:
