@@ -23,7 +23,7 @@ __all__ = ["walk_report"]
 PICTURES = {
     "replication": "After the first load",
     "replication again": "After the second load",
-    "scale out": "After the rebalance",
+    "scale out": "After the scale-out",
 }
 """The steps whose final state is shown, as in TiKV's tutorial, and their titles."""
 
@@ -51,6 +51,8 @@ def _head(proof: Proof) -> str:
         name = proof.steps[-1].name if proof.steps else "start"
         reason = f": {proof.error}" if proof.error else ""
         outcome = f'<p class="bad">Failed at the step "{escape(name)}"{escape(reason)}</p>'
+        if proof.steps and (logs := proof.steps[-1].facts.get("logs")):
+            outcome += f"\n<p>The servers' logs are in {escape(logs)}.</p>"
     facts = proof.steps[0].facts if proof.steps else {}
     backend = f"{facts['backend']}: {facts['why']}" if "backend" in facts else plan.spec.backend
     sentence = (
