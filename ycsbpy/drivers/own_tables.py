@@ -141,8 +141,9 @@ class Guard:
     def __init__(self, rights: Rights) -> None:
         self.rights = rights
 
-    async def check_load_steps(self, texts: Sequence[str]) -> None:
-        """Raise ``UsageError`` if these texts of the load steps write to a table of ``Rights.mistaken``."""
+    async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+        """Describe a write to a table of ``Rights.mistaken`` in these texts from source code; empty if none writes."""
+        return ""
 
     async def holdings(self, *, has_failed: bool) -> Holdings:
         """Return what the scenario owns after the function has ended."""

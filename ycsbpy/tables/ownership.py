@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import GUARD, Rights, ScriptRefusedError
+from ycsbpy.drivers.own_tables import GUARD, Purpose, Rights, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.created_note import CreatedNote, Stage
 from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.own_tables import Guard, OwnTables, Purpose
+    from ycsbpy.drivers.own_tables import Guard, OwnTables
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.kept_note import Kept
 
@@ -155,7 +155,10 @@ class Inventory:
     def rights(self, purpose: Purpose, state: Ownership, kept: Kept, say: Callable[[str], None]) -> Rights:
         replaceable = [each for each, reason in kept.items() if reason.allows(purpose)]
         note = state.note
-        return Rights(purpose, self.names, state.ours, note.objects, replaceable, say, is_ready=note.is_ready)
+        rights = Rights(purpose, self.names, state.ours, note.objects, replaceable, say, is_ready=note.is_ready)
+        if purpose is not Purpose.SCHEMA:
+            rights.mistaken = set(note.mistaken)
+        return rights
 
     async def foreign_serials(self, state: Ownership) -> set[str]:
         """The serial numbers of the user's tables. A rename does not change them."""

@@ -1,4 +1,8 @@
-"""Drops what a scenario owns, and lists what is deleted and what stays."""
+"""Drops what a scenario owns, and lists what is deleted and what stays.
+
+A table that has rows is deleted only on request: by ``drop``, by ``dropdata=true``, or by the sweep that loaded it.
+``ScenarioDrop._delete`` enforces that rule, and every deletion of ``tables=`` and other objects goes through it.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import Purpose
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.tables.created_note import CreatedNote, Stage
 from ycsbpy.tables.kept_note import Reason
@@ -18,7 +22,7 @@ from ycsbpy.tables.ownership import guarded, listed
 from ycsbpy.tables.released_notes import unlisted_objects
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Selection
@@ -38,6 +42,8 @@ class ScenarioDrop:
         self._has_before_drop = bool(inventory.scenario._drop_steps)  # noqa: SLF001  hidden from users
         self._remainder = CreatedNote()
         """The part of the note whose objects the drop has not deleted."""
+        self._taken_by_before_drop: Collection[str | DatabaseObject] = ()
+        """The owned tables and objects that ``before_drop`` has renamed or removed."""
 
     async def question(self) -> str:
         """What the user has to confirm. Raises ``UsageError`` if the drop would be refused."""
@@ -59,7 +65,7 @@ class ScenarioDrop:
         state, kept = await self._plan(noted)
         not_found = await self._not_found(noted, [*state.note.objects, *kept])
         try:
-            self._remainder, kept = await self._delete(state, kept, selection.say)
+            self._remainder, kept = await self._delete(state, kept, selection.say, is_requested=True)
         except ClusterError as error:
             if not (gone := await self._gone(state)):
                 raise
@@ -67,9 +73,16 @@ class ScenarioDrop:
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
         if key_table := await self._key_table():
             await self._own.drop_key_table(self._inventory.table)
-        shared = self._remainder.objects
-        dropped = self._by_kind([*key_table, *state.ours], [each for each in state.note.objects if each not in shared])
+        shared, taken = self._remainder.objects, self._taken_by_before_drop
+        dropped = self._by_kind(
+            [name for name in (*key_table, *state.ours) if name not in taken],
+            [each for each in state.note.objects if each not in shared and each not in taken],
+        )
         lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
+        renamed = self._by_kind(
+            [name for name in state.ours if name in taken], [each for each in state.note.objects if each in taken]
+        )
+        lines += [f"before_drop has renamed or removed {text}" for text in renamed]
         lines += [f"kept {text}" for text in await self._staying(state, kept)]
         lines += [f"kept {text}, which others use" for text in self._by_kind([], shared)]
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
@@ -80,12 +93,27 @@ class ScenarioDrop:
             await self._inventory.write(self._remainder)
 
     async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
-        """Drop what an earlier load has left, before a schema. Returns the rest of the note, and the kept objects."""
+        """Drop the empty tables of an earlier load, before a schema. Returns the rest of the note, and the kept
+        objects. Raises ``UsageError`` if a table has rows."""
         state, kept = await self._plan(state)
         if state.note.lacks_objects:  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {each: Reason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is Reason.UNLISTED}
-        await self._inventory.write(replace(state.stored or state.note, stage=Stage.NONE))
-        return await self._delete(state, kept, say)
+        return await self._delete(state, kept, say, is_requested=False)
+
+    async def check_clear(self, state: Ownership) -> None:
+        """Raise the ``UsageError`` that ``clear`` would raise, before the load writes anything."""
+        await self._check_no_rows(*await self._plan(state))
+
+    async def _check_no_rows(self, state: Ownership, kept: Kept) -> None:
+        objects = list(state.note.objects)
+        if self._calls_before_drop(state):
+            objects += [each for each, reason in kept.items() if reason.allows(Purpose.BEFORE_DROP)]
+        names = [*state.ours, *(each.reference for each in objects if each.kind in ("table", "materialized view"))]
+        if names and not await self._own.are_empty(names):
+            raise UsageError(
+                f"this load would delete the rows of an earlier load in {self._inventory.names_text(names)}; "
+                "-p dropdata=true allows that, and a copy with other tables needs another name in Scenario(…)"
+            )
 
     async def _droppable(self) -> Ownership:
         state = await self._inventory.ownership()
@@ -107,8 +135,13 @@ class ScenarioDrop:
         }
         return replace(state, note=note), kept
 
-    async def _delete(self, state: Ownership, kept: Kept, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
+    async def _delete(
+        self, state: Ownership, kept: Kept, say: Callable[[str], None], *, is_requested: bool
+    ) -> tuple[CreatedNote, Kept]:
         inventory, own = self._inventory, self._own
+        if not is_requested:
+            await self._check_no_rows(state, kept)
+            await inventory.write(replace(state.stored or state.note, stage=Stage.NONE))
         if self._calls_before_drop(state):
             rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, say)
             rights.is_trusted = not self._checks_before_drop(state)
@@ -129,9 +162,12 @@ class ScenarioDrop:
         own, lasting = self._own, self._own.lasting_identity
         present = await own.identities(state.ours)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
-        await own.drop(
-            tables, await own.proven_objects(state.note.objects), say, at_once=self._checks_before_drop(state)
-        )
+        objects = await own.proven_objects(state.note.objects)
+        if self._checks_before_drop(state):
+            references = {each.reference for each in objects}
+            gone = (each for each in state.note.objects if each.reference not in references)
+            self._taken_by_before_drop = {*state.ours, *gone} - {*tables}
+        await own.drop(tables, objects, say, at_once=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
         """Whether the statements of ``before_drop`` can be checked, which needs a list of all owned objects."""

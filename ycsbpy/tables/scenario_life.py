@@ -28,7 +28,14 @@ from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenari
 from ycsbpy.tables.ownership import Inventory
 from ycsbpy.tables.scenario_drop import ScenarioDrop
 from ycsbpy.tables.scenario_keys import key_pattern
-from ycsbpy.tables.scenario_schema import altering, changed_functions, create_tables, wait_until_created
+from ycsbpy.tables.scenario_schema import (
+    altering,
+    changed_functions,
+    check_create_tables,
+    check_operations,
+    create_tables,
+    wait_until_created,
+)
 from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 from ycsbpy.tables.state import Condition, state_of
 
@@ -110,6 +117,8 @@ class ScenarioLife(Life):
                     f"an earlier load has filled {own.inventory.names_text(found.ours)}; -p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
+            if _is_first(job) and not job.drops and found:
+                await check_create_tables(own, found, is_alone=_is_alone(job))
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.description is not None:
@@ -170,15 +179,23 @@ class ScenarioLife(Life):
     async def begin_run(
         self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
     ) -> None:
-        """The first load generator calls the functions of ``before_run`` that write, and shares their results."""
         shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
         if own is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await own.inventory.watch_absent_tables()
-        if table is not None and self.tables and CREATED in table.notes and not (resets or table.is_cached):
+        note = None if table is None else CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
+        if own is not None and note is not None and note.mistaken and not note.lacks_objects:
+            await check_operations(own.inventory, say)
+        if table is not None and self.tables and note is not None and not (resets or table.is_cached):
             await note_start_of_run(table)
-        if not resets:
-            return
+        if resets:
+            await self._reset(job, driver, table, say, share)
+
+    async def _reset(
+        self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
+    ) -> None:
+        """The first load generator calls the functions of ``before_run`` that write, and shares their results."""
+        shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None

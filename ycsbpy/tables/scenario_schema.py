@@ -8,8 +8,9 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import Purpose
-from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.source_texts import checksum_of, texts_of
 from ycsbpy.tables.created_note import Stage
@@ -28,7 +29,14 @@ if TYPE_CHECKING:
 
     Say = Callable[[str], None]
 
-__all__ = ["altering", "changed_functions", "create_tables", "wait_until_created"]
+__all__ = [
+    "altering",
+    "changed_functions",
+    "check_create_tables",
+    "check_operations",
+    "create_tables",
+    "wait_until_created",
+]
 
 _WAIT_S, _PAUSE_S = 120.0, 0.1
 """How long a part of a load waits for the first part's schema, and how often it looks."""
@@ -37,16 +45,36 @@ _ADVICE_TO_REPLACE = "; if an earlier version of ycsbpy has created the object, 
 _ADVICE_TO_INSIST = "; --ignore-manifest sends it all the same"
 
 
+async def _keeps_tables(tables: ScenarioTables, state: Ownership, *, is_alone: bool) -> bool:
+    """Whether a load writes into the existing tables. A load that ``is_alone`` replaces empty tables, because the
+    schema may have changed."""
+    if not state.note.is_ready or not state.ours or state.missing:
+        return False
+    return not (is_alone and await tables.is_empty(tables.inventory.table))
+
+
+def _clears_first(inventory: Inventory, state: Ownership) -> bool:
+    """Whether the earlier objects are dropped before the schema. Without ``tables=``, the schema is called on top of
+    the earlier loads."""
+    return bool(inventory.names) or (state.has_note and not state.note.is_ready)
+
+
+async def check_create_tables(tables: ScenarioTables, state: Ownership, *, is_alone: bool) -> None:
+    """Raise ``UsageError`` if ``create_tables`` would have to delete rows."""
+    may_clear = state.has_note and _clears_first(tables.inventory, state)
+    if may_clear and not await _keeps_tables(tables, state, is_alone=is_alone):
+        await tables.dropper.check_clear(state)
+
+
 async def create_tables(
     tables: ScenarioTables, schema: Callable[[], Awaitable[None]], say: Say, *, is_alone: bool
 ) -> None:
-    """Call the ``schema`` unless its tables are ready. A load that ``is_alone`` replaces empty tables, because the
-    schema may have changed. Without ``tables=``, each load calls the schema, on top of the earlier loads."""
+    """Call the ``schema`` unless its tables are ready."""
     inventory = tables.inventory
     state = await inventory.ownership()
-    if state.note.is_ready and state.ours and not (is_alone and await tables.is_empty(inventory.table)):
+    if await _keeps_tables(tables, state, is_alone=is_alone):
         return
-    if inventory.names or (state.has_note and not state.note.is_ready):
+    if _clears_first(inventory, state):
         note, kept = await tables.dropper.clear(state, say)
         await inventory.write(replace(note, stage=Stage.BEGUN))
     else:
@@ -81,8 +109,26 @@ async def altering(inventory: Inventory, purpose: Purpose, say: Say) -> AsyncIte
     """Guard ``after_load`` or ``before_run`` in the block. Both may rebuild ``tables=``, or create them anew."""
     state = await inventory.ownership()
     note, kept = await inventory.checked_objects(state)
+    if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(note, inventory.workload.config):
+        note = replace(note, mistaken=note.mistaken | await _mistaken_by_source(inventory, state, note, kept))
     async with _GuardedCall(inventory, purpose, replace(state, note=note), kept, say).running():
         yield
+
+
+async def _mistaken_by_source(inventory: Inventory, state: Ownership, note: CreatedNote, kept: Kept) -> set[str]:
+    """The user's tables that a schema would try to create, if it was edited after the load."""
+    created = (await inventory.own.definitions_in(texts_of(inventory.scenario.schema_steps.values()))).created
+    known = {*(state.present[name] for name in state.ours), *(each.identity for each in (*note.objects, *kept))}
+    return {each.reference for each in created if each.kind == "table" and each.identity not in known}
+
+
+async def check_operations(inventory: Inventory, say: Say) -> None:
+    """Raise ``UsageError`` if the operations delete rows of a user's table that the schema has tried to create."""
+    state, workload = await inventory.ownership(), inventory.workload
+    operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
+    guard = inventory.own.guard(inventory.rights(Purpose.BEFORE_RUN, state, {}, say))
+    if reason := await guard.find_mistaken_write(texts_of(operations), only_removals=True):
+        raise UsageError(printable(f"nothing was run, because an operation {reason}{_ADVICE_TO_INSIST}", 600))
 
 
 def changed_functions(note: CreatedNote, config: LoadConfig) -> list[str]:
@@ -116,7 +162,6 @@ class _GuardedCall:
             rights.note_planned = self._note_planned
             rights.advice = _ADVICE_TO_REPLACE if note.lacks_objects else ""
         if purpose is Purpose.AFTER_LOAD:
-            rights.mistaken = set(note.mistaken)
             rights.note_sent = lambda: inventory.write(self._with_sent(self._note))
             if inventory.workload.config.continues_load():
                 rights.sent_before = note.sent
@@ -139,7 +184,9 @@ class _GuardedCall:
         """Refuse load steps that write to a user's table which the schema has tried to create. Without a list of the
         owned objects, that table may come from an earlier load, so the warning has to do."""
         if self._rights.mistaken and self._inventory.keeps_notes and not self._note.lacks_objects:
-            await self._guard.check_load_steps(texts_of(self._inventory.scenario._load_steps.values()))  # noqa: SLF001
+            texts = texts_of(self._inventory.scenario.load_steps)
+            if reason := await self._guard.find_mistaken_write(texts):
+                raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _prepare_for_kill(self) -> None:
         """Store identities that survive a rebuild by the function, in case the command cannot note the new ones."""

@@ -1,4 +1,5 @@
-"""After any sequence of commands, ycsbpy has not deleted or overwritten a table that was there before.
+"""After any sequence of commands, ycsbpy has not deleted or overwritten a table that was there before, and has deleted
+a scenario's rows only on request.
 
 Each table of the user has one row with a number of its own, by which it is found under any name. The pools have no
 statement that ycsbpy sends unchecked and that itself destroys such a row.
@@ -8,12 +9,15 @@ import contextlib
 import random
 
 import pytest
+from click.testing import CliRunner
 from ownershipkit import AppDatabase, scenario_of
 from scenariokit import load, run
+from serverkit import arguments
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
 import ycsbpy
+from ycsbpy.cli.app import app as command_line
 from ycsbpy.errors import RunError, UsageError
 
 USERS_ROWS = {"orders": "101", "settings": "102", "jobs": "103"}
@@ -149,3 +153,68 @@ def test_the_users_tables_survive_any_commands(server, seed, tmp_path):
             user.perform(command, {"schema": SCHEMAS[0]})
         assert user.successes == ["dropdata", "run", "drop"]
         assert not app.tables() & {"item", "extra"}
+
+
+SOURCE = """import ycsbpy
+
+def names(parts): return [f"{prefix}{{part}}" for part in range(parts)]
+
+shop = ycsbpy.Scenario("{name}", recordcount=2, tables={tables})
+shop.parameter("parts", 1)
+
+@shop.schema
+async def create(db, parts):
+    for table in [*names(parts), "{prefix}_log"]:
+        await db.sql(f"CREATE TABLE {{table}} (id int)")
+    await db.sql("{last_statement}")
+
+@shop.load
+async def add(db, draw, parts):
+    await db.sql(f"INSERT INTO {filled} VALUES (1)")
+
+@shop.operation
+async def look(db, draw): await db.sql("SELECT 1")
+"""
+EDITS = {
+    "name": ["shop", "shop", "copy"],
+    "prefix": ["item", "order"],
+    "tables": ["names", "names", "names(1)", "()"],
+    "filled": ["{names(parts)[-1]}", "{names(1)[0][:-1]}_log"],
+    "last_statement": ["SELECT 1", "SELECT 1", "SELECT nonsense"],
+    "parts": [2, 1, 3],
+}
+REQUESTS = ("drop --yes", "load -p dropdata=true")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.release) for seed in range(1, 8))])
+@on(MariaDB, PostgreSQL)
+def test_rows_are_deleted_only_on_request_however_the_scenario_changes(server, seed, tmp_path, monkeypatch):
+    """Before each command, the file is edited or copied, or a parameter changes. A row with the id 0 shows whether
+    a table is still the same."""
+    monkeypatch.chdir(tmp_path)
+    rng, choices, history, deleted = random.Random(seed), {name: pool[0] for name, pool in EDITS.items()}, [], set()
+    others = ("load", "load", "load", "load --resume", "load --ignore-manifest", "run", "sweep --vary seed=1,2")
+    with AppDatabase(server) as app:
+
+        def tables_with(condition):
+            query = " UNION ".join(f"SELECT '{name}' FROM {name} WHERE {condition}" for name in app.tables())
+            return set(app.sql(query).split()) if query else set()
+
+        for command in ("load", "load", *rng.choices((*REQUESTS, *others), k=14), "drop --yes"):
+            filled = tables_with("id >= 0")
+            if filled:
+                app.sql("; ".join(f"INSERT INTO {name} VALUES (0)" for name in filled))
+            file = tmp_path / rng.choice(["shop.py", "copy.py"])
+            file.write_text(SOURCE.format(**choices))
+            properties = {"parts": choices["parts"], "operationcount": 1, "diagnosis": False}
+            words = arguments(app, f"{command} -P {file}", properties)
+            output = CliRunner().invoke(command_line, words, catch_exceptions=False).output
+            history.append(f"{command} {choices}")
+            for name in filled - tables_with("id = 0"):
+                assert command in REQUESTS, "\n".join([name, *history])
+                assert name in output.partition("dropped")[2]
+                deleted.add(name)
+            choices |= {name: rng.choice(EDITS[name]) for name in rng.sample(list(EDITS), 2)}
+        if seed == 0:
+            assert deleted  # it must not be safe just by refusing everything

@@ -19,7 +19,6 @@ from ycsbpy.databases.sql.schema.objects import key_of, name_parts
 from ycsbpy.databases.sql.schema.script_reader import CREATING, REMOVING, ScriptReader
 from ycsbpy.databases.sql.statements.scripts import tokens_of
 from ycsbpy.drivers.own_tables import COMPUTED, Guard, Holdings, Purpose, ScriptRefusedError
-from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -80,24 +79,26 @@ class ScriptGuard(Guard):
         for statement in statements:
             if reason := await self._mixes_owners(statement) or await self._hidden_rename(statement):
                 raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
-        if purpose is Purpose.BEFORE_RUN and not is_script:
-            return statements
+        may_remove_any = purpose is Purpose.BEFORE_RUN and not is_script
         await self._note_mistaken_tables(mentions, found)
         for statement in statements:
-            if reason := await self._harm(statement, found, is_strict=is_strict):
+            if reason := "" if may_remove_any else await self._harm(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._mistaken_write(self._writes_of(statement)):
                 raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
         await self._note_planned(mentions)
-        return [each for each in statements if not self._skip_replication(each)]
+        return [each for each in statements if may_remove_any or not self._skip_replication(each)]
 
-    async def check_load_steps(self, texts: Sequence[str]) -> None:
+    async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+        if self._single_reader is None:
+            await self._open_ledger()
         statements = statements_in(texts, self._objects.dialect.syntax, self._state)
         writes = [mention for each in statements for mention in self._writes_of(each)]
+        if only_removals:
+            writes = [each for each in writes if each.action.verb in REMOVING]
         if any(each.action.name == COMPUTED for each in writes):
             writes += [Mention(Action(Verb.WRITES, "table", text), self._state.path) for text in texts if text]
-        if reason := await self._mistaken_write(writes):
-            raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
+        return await self._mistaken_write(writes)
 
     async def _open_ledger(self) -> None:
         rights, objects = self.rights, self._objects
@@ -269,18 +270,20 @@ class ScriptGuard(Guard):
         return next((each.text for each in dependents if each.is_foreign_key or action.verb is not Verb.EMPTIES), "")
 
     async def _is_needed_before_drop(self, statement: Statement, found: Sequence[DatabaseObject]) -> bool:
-        """What only removes the scenario's objects is left to the drop, which removes all of them or none."""
+        """Whether to send a statement of ``before_drop``. A plain ``DROP`` of the scenario's objects is left to the
+        drop, which removes all of them or none. Any other statement may save rows, as a rename does."""
         rights = self.rights
         removals = mentions_of(statement, REMOVING)
         targets = [target for each in removals for target in self._ledger.targets(each, found)]
         if rights.is_trusted:
             return True
-        if targets and all(map(self._goes_with_drop, targets)) and not statement.runs_code:
+        if targets and all(map(self._goes_with_drop, targets)) and statement.verb in ("drop", "truncate"):
             return False
+        mistaken_write = await self._mistaken_write(self._writes_of(statement))
         if rights.is_ready:  # it may take back what the schema has done to a table of somebody else
             statement = statement._replace(actions=[each for each in statement.actions if each.verb in _ENDING])
             statement = statement._replace(builds_removal=False)
-        if reason := await self._harm(statement, found, is_strict=not rights.is_ready):
+        if reason := await self._harm(statement, found, is_strict=not rights.is_ready) or mistaken_write:
             rights.say(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
