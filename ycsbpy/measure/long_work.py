@@ -1,4 +1,4 @@
-"""Shows that work goes on which has no progress to count, such as one long statement."""
+"""Shows the progress of long statements, such as those that build indexes."""
 
 from __future__ import annotations
 
@@ -8,11 +8,14 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-__all__ = ["telling_time"]
+__all__ = ["run_concurrently", "telling_time"]
 
 _LONGEST_PAUSE_S = 60.0
+_PROGRESS_INTERVAL_S = 5.0
+_MAX_CONCURRENT_CALLS = 16
+"""Each index build takes sort memory in the server, and TiDB builds at most ten indexes at a time."""
 
 
 @contextmanager
@@ -32,3 +35,31 @@ def telling_time(say: Callable[[str], None], beginning: str, first_pause_s: floa
         yield
     finally:
         timer.cancel()
+
+
+async def run_concurrently(
+    calls: Sequence[Callable[[], Awaitable[object]]], limit: int, say: Callable[[str], None], title: str
+) -> None:
+    """Make up to ``limit`` calls at a time, and report how many are done. After an error, no further call starts, but
+    the running calls finish, because each may have hours of work behind it. Then the first error is raised."""
+    waiting, errors = iter(calls), list[Exception]()
+    done, reported_s = 0, time.monotonic()
+
+    async def work() -> None:
+        nonlocal done, reported_s
+        while not errors and (call := next(waiting, None)) is not None:
+            try:
+                await call()
+            except Exception as error:  # noqa: BLE001  raised below
+                errors.append(error)
+                return
+            done += 1
+            if done < len(calls) and time.monotonic() > reported_s + _PROGRESS_INTERVAL_S:
+                reported_s = time.monotonic()
+                say(f"{title}: {done:,} of {len(calls):,} done …")
+
+    async with asyncio.TaskGroup() as group:
+        for _ in range(min(limit, _MAX_CONCURRENT_CALLS)):
+            group.create_task(work())
+    if errors:
+        raise errors[0]
