@@ -41,3 +41,6 @@ async def total_is_unchanged(db: Db, recordcount: int, balance: int) -> str:
     assert accounts == recordcount, f"there are {accounts:,} accounts instead of {recordcount:,}"
     assert total == accounts * balance, f"the accounts have {total:,} instead of {accounts * balance:,}"
     return f"{accounts:,} accounts have {total:,} together"
+
+
+economy.traits(stateless=True)  # remove this if your copy keeps state in variables

@@ -152,3 +152,6 @@ async def no_orphans(db: Db, recordcount: int) -> str:
     assert not existing - named, f"the file {min(existing - named)!r} is in no directory"
     assert len(existing) >= recordcount, f"there are {len(existing):,} files, but {recordcount:,} must stay"
     return f"{len(existing):,} files have one entry each"
+
+
+files.traits(stateless=True)  # remove this if your copy keeps state in variables

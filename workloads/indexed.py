@@ -4,6 +4,7 @@ A row has the indexed number k and 178 characters. TiDB sends ranges to the copr
 for. The weights are examples.
 """
 
+import random
 import struct
 
 from ycsbpy import Db, Draw, Scenario
@@ -15,6 +16,14 @@ ROW = b"r%010d"
 INDEX = b"i%010d/"  # k; the key of the row follows
 K = struct.Struct(">Q")
 TEXT = 178
+
+
+def shuffled_bytes(valueseed: int | None) -> bytes | None:
+    """Map bytes to others in each run, even with the same seed. MySQL and MongoDB skip a write that changes nothing."""
+    return None if valueseed == 0 else bytes(random.Random(valueseed).sample(range(256), 256))  # noqa: S311
+
+
+indexed.derive("alphabet", shuffled_bytes)
 
 
 def index_key(key: bytes, row: bytes) -> bytes:
@@ -52,14 +61,16 @@ async def select_by_k(db: Db, draw: Draw, recordcount: int) -> None:
 
 
 @indexed.operation(weight=20, transaction="pessimistic")
-async def update(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: bytes | None) -> None:
     """Increase one k, change one text, and replace one row. The order is random, so deadlocks are possible."""
     first, second, third = (ROW % draw.zipfian(recordcount, skew) for _ in range(3))
     row = await locked(db, first)
     await write(db, first, row, K.pack(K.unpack_from(row)[0] + 1) + row[K.size :])
     row = await locked(db, second)
-    await db.put(second, row[: K.size] + draw.bytes(TEXT))
-    await write(db, third, await locked(db, third), K.pack(draw.uniform(recordcount)) + draw.bytes(TEXT))
+    await db.put(second, row[: K.size] + draw.bytes(TEXT).translate(alphabet))
+    await write(
+        db, third, await locked(db, third), K.pack(draw.uniform(recordcount)) + draw.bytes(TEXT).translate(alphabet)
+    )
 
 
 @indexed.check
@@ -70,3 +81,6 @@ async def index_matches_rows(db: Db, recordcount: int) -> str:
     assert not wanted - entries, f"the index entry {min(wanted - entries)!r} is missing"
     assert len(wanted) >= recordcount, f"there are {len(wanted):,} rows instead of {recordcount:,}"
     return f"{len(wanted):,} rows have one index entry each"
+
+
+indexed.traits(stateless=True)  # remove this if your copy keeps state in variables

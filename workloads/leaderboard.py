@@ -69,3 +69,6 @@ async def rankings_match_profiles(db: Db, recordcount: int) -> str:
             assert points is not None, f"player {player} is missing"
             assert scores.get(player) == int(points), f"player {player} has other points than in the ranking"
     return f"{recordcount:,} players have the points of their rankings"
+
+
+leaderboard.traits(stateless=True)  # remove this if your copy keeps state in variables

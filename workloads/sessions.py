@@ -59,3 +59,6 @@ async def sessions_are_valid(db: Db) -> str:
         assert time.time() < expires + GRACE, f"{key!r} should have expired"
         count += 1
     return f"{count:,} sessions belong to their users, and none is overdue"
+
+
+sessions.traits(stateless=True)  # remove this if your copy keeps state in variables

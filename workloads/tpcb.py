@@ -3,72 +3,123 @@
 recordcount is the number of accounts. Each 100,000 of them have a branch with 10 tellers, so pgbench's -s 10 is
 -p recordcount=1000000. Every payment updates a branch: with fewer branches than clients, they wait for each other.
 """
+# ruff: noqa: S608  only constants are pasted into statements
 
 import math
 
 from ycsbpy import Db, Draw, Scenario
+from ycsbpy.errors import UsageError
 
-TABLES = ["tpcb_branches", "tpcb_tellers", "tpcb_accounts", "tpcb_history"]
-tpcb = Scenario("tpcb", recordcount=100_000, tables=TABLES, properties={"batch.size": 10_000})
+TABLES = ["branches", "tellers", "accounts", "history"]
+PREFIXES = {"ycsbpy": "tpcb_", "pgbench": "pgbench_"}
+
+tpcb = Scenario(
+    "tpcb",
+    recordcount=100_000,
+    tables=lambda prefix: [prefix + table for table in TABLES],
+    properties={"batch.size": 10_000},
+)
 tpcb.parameter("test", "tpcb_like", "The name of pgbench's script.", choices=("tpcb_like", "select_only"))
+tpcb.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(PREFIXES))
+tpcb.parameter("index_first", default=False, meaning="PostgreSQL: whether the accounts get their key before the load.")
+tpcb.derive("prefix", lambda prepared_by: PREFIXES[prepared_by])
 
 ACCOUNTS_OF_BRANCH = 100_000
 TELLERS_OF_BRANCH = 10
 
 
 @tpcb.schema
-async def create_tables(db: Db) -> None:
-    await db.sql("""
-        CREATE TABLE tpcb_branches (bid int PRIMARY KEY, bbalance int, filler char(88));
-        CREATE TABLE tpcb_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84));
-        CREATE TABLE tpcb_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84));
-        CREATE TABLE tpcb_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22));
+async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
+    """MySQL and TiDB store rows in the primary key, so they need it from the start. Only they execute /*! … */."""
+    key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
+    await db.sql(f"""
+        CREATE TABLE {prefix}branches (bid int PRIMARY KEY, bbalance int, filler char(88));
+        CREATE TABLE {prefix}tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84));
+        CREATE TABLE {prefix}accounts (aid int {key}, bid int, abalance int, filler char(84));
+        CREATE TABLE {prefix}history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22));
     """)
+
+
+OWN = PREFIXES["ycsbpy"]
+INSERT_ACCOUNT = f"INSERT INTO {OWN}accounts (aid, bid, abalance, filler) VALUES ($1, $2, 0, '')"
 
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
     """A branch is opened with its first account, because --shard cannot divide a load with several steps."""
-    branch = draw.number // ACCOUNTS_OF_BRANCH + 1
-    if draw.number % ACCOUNTS_OF_BRANCH == 0:
-        await db.sql("INSERT INTO tpcb_branches (bid, bbalance) VALUES ($1, 0)", branch)
+    number = draw.number
+    branch = number // ACCOUNTS_OF_BRANCH + 1
+    if number % ACCOUNTS_OF_BRANCH == 0:
+        await db.sql(f"INSERT INTO {OWN}branches (bid, bbalance) VALUES ($1, 0)", branch)
         for teller in range((branch - 1) * TELLERS_OF_BRANCH, branch * TELLERS_OF_BRANCH):
-            await db.sql("INSERT INTO tpcb_tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
-    await db.sql("INSERT INTO tpcb_accounts VALUES ($1, $2, 0, '')", draw.number + 1, branch)
+            await db.sql(f"INSERT INTO {OWN}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
+    await db.sql(INSERT_ACCOUNT, number + 1, branch)
+
+
+@tpcb.after_load(for_each=lambda prefix, index_first: [] if index_first else [f"{prefix}accounts"])
+async def add_primary_key(db: Db, table: str) -> None:
+    """On PostgreSQL, build the index last, as pgbench does. That is faster, and the index is smaller."""
+    [(version,)] = await db.sql("SELECT version()")
+    is_mysql = version[0].isdigit()
+    if not is_mysql:
+        await db.sql(f"ALTER TABLE {table} ADD PRIMARY KEY (aid)")
 
 
 @tpcb.operation(weight=lambda test: test == "tpcb_like", transaction=True)
-async def pay(db: Db, draw: Draw, recordcount: int) -> None:
+async def pay(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
     branches = math.ceil(recordcount / ACCOUNTS_OF_BRANCH)
     account, branch = draw.between(1, recordcount), draw.between(1, branches)
     teller, amount = draw.between(1, branches * TELLERS_OF_BRANCH), draw.between(-5000, 5000)
-    await db.sql("UPDATE tpcb_accounts SET abalance = abalance + $1 WHERE aid = $2", amount, account)
-    balance = await db.sql("SELECT abalance FROM tpcb_accounts WHERE aid = $1", account)
+    await db.sql(f"UPDATE {prefix}accounts SET abalance = abalance + $1 WHERE aid = $2", amount, account)
+    balance = await db.sql(f"SELECT abalance FROM {prefix}accounts WHERE aid = $1", account)
     assert balance, "an account is missing"
-    await db.sql("UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2", amount, teller)
-    await db.sql("UPDATE tpcb_branches SET bbalance = bbalance + $1 WHERE bid = $2", amount, branch)
+    await db.sql(f"UPDATE {prefix}tellers SET tbalance = tbalance + $1 WHERE tid = $2", amount, teller)
+    await db.sql(f"UPDATE {prefix}branches SET bbalance = bbalance + $1 WHERE bid = $2", amount, branch)
     await db.sql(
-        "INSERT INTO tpcb_history (tid, bid, aid, delta, mtime) VALUES ($1, $2, $3, $4, CURRENT_TIMESTAMP)",
+        f"INSERT INTO {prefix}history (tid, bid, aid, delta, mtime) VALUES ($1, $2, $3, $4, CURRENT_TIMESTAMP)",
         *(teller, branch, account, amount),
     )
 
 
 @tpcb.operation(weight=lambda test: test == "select_only")
-async def select_only(db: Db, draw: Draw, recordcount: int) -> None:
-    balance = await db.sql("SELECT abalance FROM tpcb_accounts WHERE aid = $1", draw.between(1, recordcount))
+async def select_only(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
+    balance = await db.sql(f"SELECT abalance FROM {prefix}accounts WHERE aid = $1", draw.between(1, recordcount))
     assert balance, "an account is missing"
 
 
 @tpcb.check
-async def books_agree(db: Db, recordcount: int) -> str:
+async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str) -> str:
     """One statement sees one moment, so this holds during a run too."""
     [(accounts, payments, paid, in_accounts, at_tellers, in_branches)] = await db.sql(
-        """SELECT (SELECT COUNT(*) FROM tpcb_accounts WHERE aid <= $1), (SELECT COUNT(*) FROM tpcb_history),
-            (SELECT COALESCE(SUM(delta), 0) FROM tpcb_history), (SELECT SUM(abalance) FROM tpcb_accounts),
-            (SELECT SUM(tbalance) FROM tpcb_tellers), (SELECT SUM(bbalance) FROM tpcb_branches)""",
+        f"""SELECT (SELECT COUNT(*) FROM {prefix}accounts WHERE aid <= $1), (SELECT COUNT(*) FROM {prefix}history),
+            (SELECT COALESCE(SUM(delta), 0) FROM {prefix}history), (SELECT SUM(abalance) FROM {prefix}accounts),
+            (SELECT SUM(tbalance) FROM {prefix}tellers), (SELECT SUM(bbalance) FROM {prefix}branches)""",
         recordcount,
     )
     assert accounts == recordcount, f"there are {accounts:,} accounts instead of {recordcount:,}"
+    if prepared_by == "pgbench":  # pgbench empties the history before each of its runs
+        assert in_accounts == at_tellers == in_branches, (
+            f"the accounts have {in_accounts}, the tellers {at_tellers}, and the branches {in_branches} "
+            "(pgbench -N causes that too)"
+        )
+        return "accounts, tellers and branches agree"
     for holders, total in (("accounts", in_accounts), ("tellers", at_tellers), ("branches", in_branches)):
         assert total == paid, f"the {holders} have {total}, but the history has {paid}"
     return f"accounts, tellers and branches agree with {payments:,} payments"
+
+
+async def find_size(db: Db, given: set[str], prefix: str, recordcount: int) -> dict[str, int]:
+    [(accounts,)] = await db.sql(f"SELECT COALESCE(MAX(aid), 0) FROM {prefix}accounts")
+    if accounts < (recordcount if "recordcount" in given else 1):
+        raise UsageError(f"{prefix}accounts has only {accounts:,} accounts")
+    return {"recordcount": accounts}
+
+
+tpcb.traits(
+    stateless=True,  # remove this if your copy keeps state in variables
+    external=["prepared_by"],
+    find_size=find_size,
+    key_ranges=lambda prefix, recordcount: {f"{prefix}accounts": [recordcount]},
+    partial_load={"index_first": True},
+    growing=["pay"],
+)

@@ -15,6 +15,7 @@ It departs from the definition in these ways:
 """
 # ruff: noqa: S608, DTZ005  only constants are pasted into statements, and the tables have local times
 
+import re
 from datetime import datetime
 from decimal import Decimal
 from functools import cache
@@ -22,6 +23,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from ycsbpy import Db, Draw, Rollback, Scenario
+from ycsbpy.errors import UsageError
 
 
 def address_columns(prefix: str) -> str:
@@ -34,32 +36,40 @@ def address_columns(prefix: str) -> str:
 DISTRICTS = 10
 DISTRICT_INFOS = [f"s_dist_{district:02}" for district in range(1, DISTRICTS + 1)]
 TABLES = {
-    "tpcc_item": "i_id int PRIMARY KEY, i_im_id int, i_name varchar(24), i_price decimal(5, 2), i_data varchar(50)",
-    "tpcc_warehouse": f"""w_id int PRIMARY KEY, w_name varchar(10), {address_columns("w")},
+    "item": "i_id int PRIMARY KEY, i_im_id int, i_name varchar(24), i_price decimal(5, 2), i_data varchar(50)",
+    "warehouse": f"""w_id int PRIMARY KEY, w_name varchar(10), {address_columns("w")},
         w_tax decimal(4, 4), w_ytd decimal(14, 2)""",
-    "tpcc_stock": f"""s_w_id int, s_i_id int, s_quantity int, {" char(24), ".join(DISTRICT_INFOS)} char(24),
+    "stock": f"""s_w_id int, s_i_id int, s_quantity int, {" char(24), ".join(DISTRICT_INFOS)} char(24),
         s_ytd int, s_order_cnt int, s_remote_cnt int, s_data varchar(50), PRIMARY KEY (s_w_id, s_i_id)""",
-    "tpcc_district": f"""d_w_id int, d_id int, d_name varchar(10), {address_columns("d")},
+    "district": f"""d_w_id int, d_id int, d_name varchar(10), {address_columns("d")},
         d_tax decimal(4, 4), d_ytd decimal(14, 2), d_next_o_id int, PRIMARY KEY (d_w_id, d_id)""",
-    "tpcc_customer": f"""c_w_id int, c_d_id int, c_id int, c_first varchar(16), c_middle char(2), c_last varchar(16),
+    "customer": f"""c_w_id int, c_d_id int, c_id int, c_first varchar(16), c_middle char(2), c_last varchar(16),
         {address_columns("c")}, c_phone char(16), c_since timestamp NULL, c_credit char(2), c_credit_lim decimal(12, 2),
         c_discount decimal(4, 4), c_balance decimal(12, 2), c_ytd_payment decimal(12, 2), c_payment_cnt int,
         c_delivery_cnt int, c_data varchar(500), PRIMARY KEY (c_w_id, c_d_id, c_id)""",
-    "tpcc_history": """h_c_w_id int, h_c_d_id int, h_c_id int, h_w_id int, h_d_id int, h_date timestamp NULL,
+    "history": """h_c_w_id int, h_c_d_id int, h_c_id int, h_w_id int, h_d_id int, h_date timestamp NULL,
         h_amount decimal(6, 2), h_data varchar(24)""",
-    "tpcc_orders": """o_w_id int, o_d_id int, o_id int, o_c_id int, o_entry_d timestamp NULL, o_carrier_id int,
+    "orders": """o_w_id int, o_d_id int, o_id int, o_c_id int, o_entry_d timestamp NULL, o_carrier_id int,
         o_ol_cnt int, o_all_local int, PRIMARY KEY (o_w_id, o_d_id, o_id)""",
-    "tpcc_new_order": "no_w_id int, no_d_id int, no_o_id int, PRIMARY KEY (no_w_id, no_d_id, no_o_id)",
-    "tpcc_order_line": """ol_w_id int, ol_d_id int, ol_o_id int, ol_number int, ol_i_id int, ol_supply_w_id int,
+    "new_order": "no_w_id int, no_d_id int, no_o_id int, PRIMARY KEY (no_w_id, no_d_id, no_o_id)",
+    "order_line": """ol_w_id int, ol_d_id int, ol_o_id int, ol_number int, ol_i_id int, ol_supply_w_id int,
         ol_delivery_d timestamp NULL, ol_quantity int, ol_amount decimal(6, 2), ol_dist_info char(24),
         PRIMARY KEY (ol_w_id, ol_d_id, ol_o_id, ol_number)""",
 }
+INDEXES = {
+    "customer": {"customer_names": "c_w_id, c_d_id, c_last, c_first"},
+    "orders": {"customer_orders": "o_w_id, o_d_id, o_c_id, o_id"},
+    "history": {"history_warehouses": "h_w_id", "history_payers": "h_c_w_id"},
+}
+PREFIXES = {"ycsbpy": "tpcc_", "go-tpc": ""}
 
-tpcc = Scenario("tpcc", tables=list(TABLES))
+tpcc = Scenario("tpcc", tables=lambda prefix: [prefix + table for table in TABLES])
 tpcc.parameter("warehouses", 1, "The number of warehouses.", minimum=1, subset=True)
 tpcc.parameter("items", 100_000, "The number of items; fewer are for quick trials.", minimum=1, maximum=100_000)
 tpcc.parameter("customers", 3000, "The customers of a district; fewer are for quick trials.", minimum=1, maximum=3000)
 tpcc.parameter("random_warehouse", False, "Draw a warehouse for each transaction, as go-tpc does.")
+tpcc.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(PREFIXES))
+tpcc.derive("prefix", lambda prepared_by: PREFIXES[prepared_by])
 
 
 # ---- values
@@ -97,16 +107,21 @@ def rate(draw: Draw, most_percent: int) -> Decimal:
 
 
 @cache
-def insert_text(table: str, columns: int, rows: int) -> str:
-    marks = [[f"${row * columns + column + 1}" for column in range(columns)] for row in range(rows)]
-    return f"INSERT INTO {table} VALUES " + ", ".join(f"({', '.join(row)})" for row in marks)
+def insert_text(prefix: str, table: str, rows: int) -> str:
+    """The statement names its columns, because go-tpc's tables have them in another order."""
+    columns = re.findall(r"(?:^|,)\s*(\w+) [a-z]", TABLES[table])
+    marks = [[f"${row * len(columns) + column + 1}" for column in range(len(columns))] for row in range(rows)]
+    values = ", ".join(f"({', '.join(row)})" for row in marks)
+    return f"INSERT INTO {prefix}{table} ({', '.join(columns)}) VALUES {values}"
 
 
-async def insert(db: Db, table: str, *rows: tuple[object, ...]) -> None:
-    await db.sql(insert_text(table, len(rows[0]), len(rows)), *chain(*rows))
+async def insert(db: Db, prefix: str, table: str, *rows: tuple[object, ...]) -> None:
+    await db.sql(insert_text(prefix, table, len(rows)), *chain(*rows))
 
 
 # ---- the load
+
+LOAD = {table: insert_text(PREFIXES["ycsbpy"], table, rows=1) for table in TABLES}
 
 
 def place_in_district(number: int, customers: int) -> tuple[int, int, int]:
@@ -121,31 +136,31 @@ def delivered_orders(customers: int) -> int:
 
 
 @tpcc.schema
-async def create_tables(db: Db) -> None:
+async def create_tables(db: Db, prefix: str) -> None:
     for table, columns in TABLES.items():
-        await db.sql(f"CREATE TABLE {table} ({columns})")
+        await db.sql(f"CREATE TABLE {prefix}{table} ({columns})")
 
 
 @tpcc.load(count=lambda items: items)
 async def add_item(db: Db, draw: Draw) -> None:
     image, price = draw.between(1, 10_000), draw.between(100, 10_000) * CENT
-    await insert(db, "tpcc_item", (draw.number + 1, image, text(draw, 14, 24), price, description(draw)))
+    await db.sql(LOAD["item"], draw.number + 1, image, text(draw, 14, 24), price, description(draw))
 
 
 @tpcc.load(count=lambda warehouses: warehouses)
 async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
     warehouse, paid = draw.number + 1, customers * FIRST_PAYMENT
-    await insert(db, "tpcc_warehouse", (warehouse, text(draw, 6, 10), *address(draw), rate(draw, 20), DISTRICTS * paid))
+    await db.sql(LOAD["warehouse"], warehouse, text(draw, 6, 10), *address(draw), rate(draw, 20), DISTRICTS * paid)
     for district in range(1, DISTRICTS + 1):
         row = (warehouse, district, text(draw, 6, 10), *address(draw), rate(draw, 20), paid, customers + 1)
-        await insert(db, "tpcc_district", row)
+        await db.sql(LOAD["district"], *row)
 
 
 @tpcc.load(count=lambda warehouses, items: warehouses * items)
 async def add_stock(db: Db, draw: Draw, items: int) -> None:
     warehouse, item = draw.number // items + 1, draw.number % items + 1
     infos = [draw.text(24) for _ in range(DISTRICTS)]
-    await insert(db, "tpcc_stock", (warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, description(draw)))
+    await db.sql(LOAD["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, description(draw))
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
@@ -156,8 +171,8 @@ async def add_customer(db: Db, draw: Draw, customers: int) -> None:
     phone, now = f"{draw.uniform(10**16):016}", datetime.now()
     credit = ("BC" if draw.chance(0.1) else "GC", 50_000, rate(draw, 50))
     account = (-FIRST_PAYMENT, FIRST_PAYMENT, 1, 0, text(draw, 300, 500))
-    await insert(db, "tpcc_customer", (*key, *name, *address(draw), phone, now, *credit, *account))
-    await insert(db, "tpcc_history", (*key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24)))
+    await db.sql(LOAD["customer"], *key, *name, *address(draw), phone, now, *credit, *account)
+    await db.sql(LOAD["history"], *key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24))
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
@@ -165,23 +180,20 @@ async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
     warehouse, _, order = key = place_in_district(draw.number, customers)
     customer = order * 7919 % customers + 1  # a prime above the number of customers, so each has one order
     is_delivered = order <= delivered_orders(customers)
-    now, line_count = datetime.now(), draw.between(5, 15)
+    now, line_count = str(datetime.now()), draw.between(5, 15)
     carrier, delivered_at = (draw.between(1, 10), now) if is_delivered else (None, None)
-    await insert(db, "tpcc_orders", (*key, customer, now, carrier, line_count, 1))
+    await db.sql(LOAD["orders"], *key, customer, now, carrier, line_count, 1)
     if not is_delivered:
-        await insert(db, "tpcc_new_order", key)
+        await db.sql(LOAD["new_order"], *key)
     for number in range(1, line_count + 1):
-        item, amount = draw.between(1, items), 0 if is_delivered else draw.between(1, 999_999)
-        row = (*key, number, item, warehouse, delivered_at, 5, amount * CENT, draw.text(24))
-        await insert(db, "tpcc_order_line", row)
+        item, amount = draw.between(1, items), 0 if is_delivered else draw.between(1, 999_999) * CENT
+        await db.sql(LOAD["order_line"], *key, number, item, warehouse, delivered_at, 5, amount, draw.text(24))
 
 
-@tpcc.after_load
-async def add_indexes(db: Db) -> None:
-    await db.sql("CREATE INDEX tpcc_customer_names ON tpcc_customer (c_w_id, c_d_id, c_last, c_first)")
-    await db.sql("CREATE INDEX tpcc_customer_orders ON tpcc_orders (o_w_id, o_d_id, o_c_id, o_id)")
-    await db.sql("CREATE INDEX tpcc_history_warehouses ON tpcc_history (h_w_id)")
-    await db.sql("CREATE INDEX tpcc_history_payers ON tpcc_history (h_c_w_id)")
+@tpcc.after_load(for_each=lambda: INDEXES)
+async def add_indexes(db: Db, table: str, prefix: str) -> None:
+    for name, columns in INDEXES[table].items():
+        await db.sql(f"CREATE INDEX {prefix}{name} ON {prefix}{table} ({columns})")
 
 
 # ---- the five transactions
@@ -213,22 +225,22 @@ def sometimes_remote(draw: Draw, probability: float, home: int, warehouses: int)
     return home
 
 
-async def find_customer(db: Db, draw: Draw, warehouse: int, district: int, customers: int) -> int:
+async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, district: int, customers: int) -> int:
     """Most customers give their last name, and the middle one of that name is taken. The others give their id."""
     if not draw.chance(0.6):
         return skewed(draw, 1023, 259, customers)
     name = LAST_NAMES[skewed(draw, 255, 223, min(customers, len(LAST_NAMES))) - 1]
     namesakes = await db.sql(
-        "SELECT c_id FROM tpcc_customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first",
+        f"SELECT c_id FROM {prefix}customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first",
         *(warehouse, district, name),
     )
     return int(namesakes[(len(namesakes) - 1) // 2][0])
 
 
-async def take_from_stock(db: Db, home: int, district: int, lines: list[Line]) -> list[str]:
+async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[Line]) -> list[str]:
     """Lock and reduce the stock for the lines of an order. Returns the district's information for each line."""
     rows = await db.sql(
-        f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(DISTRICT_INFOS)} FROM tpcc_stock
+        f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(DISTRICT_INFOS)} FROM {prefix}stock
             WHERE (s_w_id, s_i_id) IN ($1) FOR UPDATE""",
         [(line.supplier, line.item) for line in lines],
     )
@@ -241,7 +253,7 @@ async def take_from_stock(db: Db, home: int, district: int, lines: list[Line]) -
         if in_stock[supplier, item] < 10:
             in_stock[supplier, item] += 91
         await db.sql(
-            """UPDATE tpcc_stock SET s_quantity = $3, s_ytd = s_ytd + $4, s_order_cnt = s_order_cnt + 1,
+            f"""UPDATE {prefix}stock SET s_quantity = $3, s_ytd = s_ytd + $4, s_order_cnt = s_order_cnt + 1,
                 s_remote_cnt = s_remote_cnt + $5 WHERE s_w_id = $1 AND s_i_id = $2""",
             *(supplier, item, in_stock[supplier, item], quantity, int(supplier != home)),
         )
@@ -250,7 +262,14 @@ async def take_from_stock(db: Db, home: int, district: int, lines: list[Line]) -
 
 @tpcc.operation(weight=45, transaction=True)
 async def new_order(
-    db: Db, draw: Draw, warehouses: int, items: int, customers: int, threadcount: int, random_warehouse: bool
+    db: Db,
+    draw: Draw,
+    prefix: str,
+    warehouses: int,
+    items: int,
+    customers: int,
+    threadcount: int,
+    random_warehouse: bool,
 ) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
@@ -264,95 +283,102 @@ async def new_order(
 
     await db.sql(
         f"""SELECT w_tax, c_discount, c_last, c_credit
-            FROM tpcc_customer JOIN tpcc_warehouse ON w_id = c_w_id WHERE {THE_CUSTOMER}""",
+            FROM {prefix}customer JOIN {prefix}warehouse ON w_id = c_w_id WHERE {THE_CUSTOMER}""",
         *(warehouse, district, customer),
     )
     [(order, _tax)] = await db.sql(
-        f"SELECT d_next_o_id, d_tax FROM tpcc_district WHERE {THE_DISTRICT} FOR UPDATE", warehouse, district
+        f"SELECT d_next_o_id, d_tax FROM {prefix}district WHERE {THE_DISTRICT} FOR UPDATE", warehouse, district
     )
-    await db.sql(f"UPDATE tpcc_district SET d_next_o_id = $3 WHERE {THE_DISTRICT}", warehouse, district, order + 1)
+    await db.sql(f"UPDATE {prefix}district SET d_next_o_id = $3 WHERE {THE_DISTRICT}", warehouse, district, order + 1)
     key = (warehouse, district, order)
     is_local = all(line.supplier == warehouse for line in lines)
-    await insert(db, "tpcc_orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
-    await insert(db, "tpcc_new_order", key)
+    await insert(db, prefix, "orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
+    await insert(db, prefix, "new_order", key)
 
     ordered = [line.item for line in lines]
-    found = await db.sql("SELECT i_id, i_price, i_name, i_data FROM tpcc_item WHERE i_id IN ($1)", ordered)
+    found = await db.sql(f"SELECT i_id, i_price, i_name, i_data FROM {prefix}item WHERE i_id IN ($1)", ordered)
     prices = {item: price for item, price, _name, _description in found}
     if prices.keys() != set(ordered):
         raise Rollback
-    infos = await take_from_stock(db, warehouse, district, lines)
+    infos = await take_from_stock(db, prefix, warehouse, district, lines)
     rows = []
     for number, (supplier, item, quantity) in enumerate(lines, 1):
         amount = float(quantity * prices[item])  # TiDB would need a plan for each pattern of the lengths of decimals
         rows.append((*key, number, item, supplier, None, quantity, amount, infos[number - 1]))
-    await insert(db, "tpcc_order_line", *rows)
+    await insert(db, prefix, "order_line", *rows)
 
 
 @tpcc.operation(weight=43, transaction=True)
 async def payment(
-    db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int, random_warehouse: bool
+    db: Db, draw: Draw, prefix: str, warehouses: int, customers: int, threadcount: int, random_warehouse: bool
 ) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
     amount = draw.between(100, 500_000) * CENT
-    await db.sql(f"UPDATE tpcc_district SET d_ytd = d_ytd + $3 WHERE {THE_DISTRICT}", warehouse, district, amount)
+    await db.sql(f"UPDATE {prefix}district SET d_ytd = d_ytd + $3 WHERE {THE_DISTRICT}", warehouse, district, amount)
     [(district_name, *_address)] = await db.sql(
-        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM tpcc_district WHERE {THE_DISTRICT}",
+        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM {prefix}district WHERE {THE_DISTRICT}",
         *(warehouse, district),
     )
-    await db.sql("UPDATE tpcc_warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
+    await db.sql(f"UPDATE {prefix}warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
     [(warehouse_name, *_address)] = await db.sql(
-        "SELECT w_name, w_street_1, w_street_2, w_city, w_state, w_zip FROM tpcc_warehouse WHERE w_id = $1", warehouse
+        f"SELECT w_name, w_street_1, w_street_2, w_city, w_state, w_zip FROM {prefix}warehouse WHERE w_id = $1",
+        warehouse,
     )
 
     payer_warehouse = sometimes_remote(draw, 0.15, warehouse, warehouses)
     payer_district = district if payer_warehouse == warehouse else draw.between(1, DISTRICTS)
-    payer = (payer_warehouse, payer_district, await find_customer(db, draw, payer_warehouse, payer_district, customers))
+    payer = (
+        payer_warehouse,
+        payer_district,
+        await find_customer(db, draw, prefix, payer_warehouse, payer_district, customers),
+    )
     [(credit, *_details)] = await db.sql(
         f"""SELECT c_credit, c_first, c_middle, c_last, c_street_1, c_street_2, c_city, c_state, c_zip, c_phone,
-            c_since, c_credit_lim, c_discount, c_balance FROM tpcc_customer WHERE {THE_CUSTOMER} FOR UPDATE""",
+            c_since, c_credit_lim, c_discount, c_balance FROM {prefix}customer WHERE {THE_CUSTOMER} FOR UPDATE""",
         *payer,
     )
     pay = "c_balance = c_balance - $4, c_ytd_payment = c_ytd_payment + $4, c_payment_cnt = c_payment_cnt + 1"
     if credit == "BC":  # bad credit
-        [(notes,)] = await db.sql(f"SELECT c_data FROM tpcc_customer WHERE {THE_CUSTOMER}", *payer)
+        [(notes,)] = await db.sql(f"SELECT c_data FROM {prefix}customer WHERE {THE_CUSTOMER}", *payer)
         notes = " ".join(map(str, (*payer, warehouse, district, amount, notes)))
-        await db.sql(f"UPDATE tpcc_customer SET {pay}, c_data = $5 WHERE {THE_CUSTOMER}", *payer, amount, notes[:500])
+        await db.sql(
+            f"UPDATE {prefix}customer SET {pay}, c_data = $5 WHERE {THE_CUSTOMER}", *payer, amount, notes[:500]
+        )
     else:
-        await db.sql(f"UPDATE tpcc_customer SET {pay} WHERE {THE_CUSTOMER}", *payer, amount)
+        await db.sql(f"UPDATE {prefix}customer SET {pay} WHERE {THE_CUSTOMER}", *payer, amount)
     place = f"{warehouse_name}    {district_name}"
-    await insert(db, "tpcc_history", (*payer, warehouse, district, datetime.now(), amount, place))
+    await insert(db, prefix, "history", (*payer, warehouse, district, datetime.now(), amount, place))
 
 
 @tpcc.operation(weight=4, transaction=True)
 async def order_status(
-    db: Db, draw: Draw, warehouses: int, customers: int, threadcount: int, random_warehouse: bool
+    db: Db, draw: Draw, prefix: str, warehouses: int, customers: int, threadcount: int, random_warehouse: bool
 ) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
-    customer = (warehouse, district, await find_customer(db, draw, warehouse, district, customers))
-    await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM tpcc_customer WHERE {THE_CUSTOMER}", *customer)
+    customer = (warehouse, district, await find_customer(db, draw, prefix, warehouse, district, customers))
+    await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM {prefix}customer WHERE {THE_CUSTOMER}", *customer)
     [(order, _entered_at, _carrier)] = await db.sql(
-        """SELECT o_id, o_entry_d, o_carrier_id FROM tpcc_orders WHERE o_w_id = $1 AND o_d_id = $2 AND o_c_id = $3
+        f"""SELECT o_id, o_entry_d, o_carrier_id FROM {prefix}orders WHERE o_w_id = $1 AND o_d_id = $2 AND o_c_id = $3
             ORDER BY o_id DESC LIMIT 1""",
         *customer,
     )
     await db.sql(
-        """SELECT ol_i_id, ol_supply_w_id, ol_quantity, ol_amount, ol_delivery_d FROM tpcc_order_line
+        f"""SELECT ol_i_id, ol_supply_w_id, ol_quantity, ol_amount, ol_delivery_d FROM {prefix}order_line
             WHERE ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id = $3""",
         *(warehouse, district, order),
     )
 
 
 @tpcc.operation(weight=4, transaction=True)
-async def delivery(db: Db, draw: Draw, warehouses: int, threadcount: int, random_warehouse: bool) -> None:
+async def delivery(db: Db, draw: Draw, prefix: str, warehouses: int, threadcount: int, random_warehouse: bool) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     carrier = draw.between(1, 10)
     orders = []
     for district in range(1, DISTRICTS + 1):  # before any write, after which TiDB would read far beyond the LIMIT
         oldest = await db.sql(
-            """SELECT no_o_id FROM tpcc_new_order WHERE no_w_id = $1 AND no_d_id = $2
+            f"""SELECT no_o_id FROM {prefix}new_order WHERE no_w_id = $1 AND no_d_id = $2
                 ORDER BY no_o_id LIMIT 1 FOR UPDATE""",
             *(warehouse, district),
         )
@@ -364,123 +390,156 @@ async def delivery(db: Db, draw: Draw, warehouses: int, threadcount: int, random
         return
 
     # Each read follows the update of its rows, so it also sees an order that is newer than the transaction's snapshot.
-    await db.sql("DELETE FROM tpcc_new_order WHERE (no_w_id, no_d_id, no_o_id) IN ($1)", orders)
-    await db.sql(f"UPDATE tpcc_orders SET o_carrier_id = $2 WHERE {THE_ORDERS}", orders, carrier)
-    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM tpcc_orders WHERE {THE_ORDERS}", orders)
-    await db.sql(f"UPDATE tpcc_order_line SET ol_delivery_d = $2 WHERE {THEIR_LINES}", orders, datetime.now())
+    await db.sql(f"DELETE FROM {prefix}new_order WHERE (no_w_id, no_d_id, no_o_id) IN ($1)", orders)
+    await db.sql(f"UPDATE {prefix}orders SET o_carrier_id = $2 WHERE {THE_ORDERS}", orders, carrier)
+    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM {prefix}orders WHERE {THE_ORDERS}", orders)
+    await db.sql(f"UPDATE {prefix}order_line SET ol_delivery_d = $2 WHERE {THEIR_LINES}", orders, datetime.now())
     totals = await db.sql(
-        f"SELECT ol_d_id, SUM(ol_amount) FROM tpcc_order_line WHERE {THEIR_LINES} GROUP BY ol_d_id", orders
+        f"SELECT ol_d_id, SUM(ol_amount) FROM {prefix}order_line WHERE {THEIR_LINES} GROUP BY ol_d_id", orders
     )
     for (district, customer), (_, total) in zip(sorted(buyers), sorted(totals), strict=True):
         await db.sql(
-            f"""UPDATE tpcc_customer SET c_balance = c_balance + $4, c_delivery_cnt = c_delivery_cnt + 1
+            f"""UPDATE {prefix}customer SET c_balance = c_balance + $4, c_delivery_cnt = c_delivery_cnt + 1
                 WHERE {THE_CUSTOMER}""",
             *(warehouse, district, customer, total),
         )
 
 
 @tpcc.operation(weight=4, transaction=True)
-async def stock_level(db: Db, draw: Draw, warehouses: int, threadcount: int, random_warehouse: bool) -> None:
+async def stock_level(
+    db: Db, draw: Draw, prefix: str, warehouses: int, threadcount: int, random_warehouse: bool
+) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS) if random_warehouse else db.client // warehouses % DISTRICTS + 1
-    [(next_order,)] = await db.sql(f"SELECT d_next_o_id FROM tpcc_district WHERE {THE_DISTRICT}", warehouse, district)
+    [(next_order,)] = await db.sql(
+        f"SELECT d_next_o_id FROM {prefix}district WHERE {THE_DISTRICT}", warehouse, district
+    )
     await db.sql(
-        """SELECT /*+ INL_JOIN(tpcc_stock) */ COUNT(DISTINCT s_i_id)
-            FROM tpcc_order_line JOIN tpcc_stock ON s_w_id = $1 AND s_i_id = ol_i_id
+        f"""SELECT /*+ INL_JOIN({prefix}stock) */ COUNT(DISTINCT s_i_id)
+            FROM {prefix}order_line JOIN {prefix}stock ON s_w_id = $1 AND s_i_id = ol_i_id
             WHERE ol_w_id = $1 AND ol_d_id = $2 AND ol_o_id BETWEEN $3 AND $4 AND s_quantity < $5""",
         *(warehouse, district, next_order - 20, next_order - 1, draw.between(10, 20)),
     )
 
 
-# ---- the checks
+# ---- the checks; in their SQL, @ stands for the prefix of the tables, and $1 is the warehouse
 
-ORDERS_OF_DISTRICT = "FROM tpcc_orders WHERE o_w_id = d_w_id AND o_d_id = d_id"
-NEW_ORDERS_OF_DISTRICT = "FROM tpcc_new_order WHERE no_w_id = d_w_id AND no_d_id = d_id"
+ORDERS_OF_DISTRICT = "FROM @orders WHERE o_w_id = $1 AND o_d_id = d_id"
+NEW_ORDERS_OF_DISTRICT = "FROM @new_order WHERE no_w_id = $1 AND no_d_id = d_id"
 LINE_OF_ORDER = "ol_w_id = o_w_id AND ol_d_id = o_d_id AND ol_o_id = o_id"
-DELIVERED_TO_CUSTOMER = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM tpcc_orders JOIN tpcc_order_line ON {LINE_OF_ORDER}
-    WHERE o_w_id = c_w_id AND o_d_id = c_d_id AND o_c_id = c_id AND ol_delivery_d IS NOT NULL)"""
+DELIVERED_TO_CUSTOMER = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM @orders JOIN @order_line ON {LINE_OF_ORDER}
+    WHERE o_w_id = $1 AND o_d_id = c_d_id AND o_c_id = c_id AND ol_delivery_d IS NOT NULL)"""
 CONDITIONS = {  # the rows that each condition is about, and what must be true of each row
-    1: ("tpcc_warehouse", "w_ytd = (SELECT SUM(d_ytd) FROM tpcc_district WHERE d_w_id = w_id)"),
+    1: ("@warehouse", "w_ytd = (SELECT SUM(d_ytd) FROM @district WHERE d_w_id = $1)"),
     2: (
-        "tpcc_district",
+        "@district",
         f"""d_next_o_id - 1 = (SELECT MAX(o_id) {ORDERS_OF_DISTRICT})
             AND d_next_o_id - 1 = COALESCE((SELECT MAX(no_o_id) {NEW_ORDERS_OF_DISTRICT}), d_next_o_id - 1)""",
     ),
-    3: ("tpcc_district", f"(SELECT COUNT(*) = COALESCE(MAX(no_o_id) - MIN(no_o_id) + 1, 0) {NEW_ORDERS_OF_DISTRICT})"),
+    3: ("@district", f"(SELECT COUNT(*) = COALESCE(MAX(no_o_id) - MIN(no_o_id) + 1, 0) {NEW_ORDERS_OF_DISTRICT})"),
     4: (
-        "tpcc_district",
+        "@district",
         f"""(SELECT SUM(o_ol_cnt) {ORDERS_OF_DISTRICT})
-            = (SELECT COUNT(*) FROM tpcc_order_line WHERE ol_w_id = d_w_id AND ol_d_id = d_id)""",
+            = (SELECT COUNT(*) FROM @order_line WHERE ol_w_id = $1 AND ol_d_id = d_id)""",
     ),
     5: (
-        "tpcc_orders LEFT JOIN tpcc_new_order ON no_w_id = o_w_id AND no_d_id = o_d_id AND no_o_id = o_id",
+        "@orders LEFT JOIN @new_order ON no_w_id = $1 AND no_d_id = o_d_id AND no_o_id = o_id",
         "(o_carrier_id IS NULL) = (no_o_id IS NOT NULL)",
     ),
-    6: ("tpcc_orders", f"o_ol_cnt = (SELECT COUNT(*) FROM tpcc_order_line WHERE {LINE_OF_ORDER})"),
-    7: (f"tpcc_order_line JOIN tpcc_orders ON {LINE_OF_ORDER}", "(ol_delivery_d IS NULL) = (o_carrier_id IS NULL)"),
-    8: (
-        """tpcc_warehouse LEFT JOIN (SELECT h_w_id, SUM(h_amount) AS paid FROM tpcc_history GROUP BY h_w_id) AS history
-            ON h_w_id = w_id""",
-        "w_ytd = paid",
-    ),
+    6: ("@orders", f"o_ol_cnt = (SELECT COUNT(*) FROM @order_line WHERE {LINE_OF_ORDER})"),
+    7: (f"@order_line JOIN @orders ON {LINE_OF_ORDER}", "(ol_delivery_d IS NULL) = (o_carrier_id IS NULL)"),
+    8: ("@warehouse", "w_ytd = (SELECT SUM(h_amount) FROM @history WHERE h_w_id = $1)"),
     9: (
-        """tpcc_district LEFT JOIN (SELECT h_w_id, h_d_id, SUM(h_amount) AS paid FROM tpcc_history
-            GROUP BY h_w_id, h_d_id) AS history ON h_w_id = d_w_id AND h_d_id = d_id""",
+        """@district LEFT JOIN (SELECT h_d_id, SUM(h_amount) AS paid FROM @history WHERE h_w_id = $1
+            GROUP BY h_d_id) AS payments ON h_d_id = d_id""",
         "d_ytd = paid",
     ),
     10: (
-        """tpcc_customer LEFT JOIN (SELECT h_c_w_id, h_c_d_id, h_c_id, SUM(h_amount) AS paid FROM tpcc_history
-            GROUP BY h_c_w_id, h_c_d_id, h_c_id) AS history
-            ON h_c_w_id = c_w_id AND h_c_d_id = c_d_id AND h_c_id = c_id""",
+        """@customer LEFT JOIN (SELECT h_c_d_id, h_c_id, SUM(h_amount) AS paid FROM @history WHERE h_c_w_id = $1
+            GROUP BY h_c_d_id, h_c_id) AS payments ON h_c_d_id = c_d_id AND h_c_id = c_id""",
         f"c_balance = {DELIVERED_TO_CUSTOMER} - paid",
     ),
     11: (
-        "tpcc_district",
+        "@district",
         f"""(SELECT COUNT(*) {ORDERS_OF_DISTRICT}) - (SELECT COUNT(*) {NEW_ORDERS_OF_DISTRICT})
-            = $1 + (SELECT SUM(c_delivery_cnt) FROM tpcc_customer WHERE c_w_id = d_w_id AND c_d_id = d_id)""",
+            = $2 + (SELECT SUM(c_delivery_cnt) FROM @customer WHERE c_w_id = $1 AND c_d_id = d_id)""",
     ),
-    12: ("tpcc_customer", f"c_balance + c_ytd_payment = {DELIVERED_TO_CUSTOMER}"),
+    12: ("@customer", f"c_balance + c_ytd_payment = {DELIVERED_TO_CUSTOMER}"),
 }
 WAREHOUSE_COLUMNS = {
-    "tpcc_warehouse": "w_id",
-    "tpcc_stock": "s_w_id",
-    "tpcc_district": "d_w_id",
-    "tpcc_customer": "c_w_id",
-    "tpcc_orders": "o_w_id",
-    "tpcc_order_line": "ol_w_id",
+    "@warehouse": "w_id",
+    "@stock": "s_w_id",
+    "@district": "d_w_id",
+    "@customer": "c_w_id",
+    "@orders": "o_w_id",
+    "@order_line": "ol_w_id",
 }
 
 
-def count_query(rows: str, warehouses: int) -> str:
-    """Counts the rows of a table or a join in the first warehouses, because a command may use fewer than the load."""
-    column = WAREHOUSE_COLUMNS.get(rows.partition(" ")[0])
-    if column is None:
-        return f"SELECT COUNT(*) FROM {rows}"
-    return f"SELECT COUNT(*) FROM {rows} WHERE {column} <= {warehouses}"
+async def count_rows(db: Db, prefix: str, rows: str, condition: str, warehouse: int, *values: int) -> int:
+    """Count the rows of a table or a join in one warehouse, so that no statement grows with the warehouses."""
+    query = f"SELECT COUNT(*) FROM {rows} WHERE {WAREHOUSE_COLUMNS[rows.partition(' ')[0]]} = $1 AND {condition}"
+    [(count,)] = await db.sql(query.replace("@", prefix), warehouse, *values)
+    return int(count)
 
 
 @tpcc.check
-async def tables_are_whole(db: Db, warehouses: int, items: int, customers: int) -> None:
-    sizes = {
-        "tpcc_item": items,
-        "tpcc_warehouse": warehouses,
-        "tpcc_stock": warehouses * items,
-        "tpcc_district": warehouses * DISTRICTS,
-        "tpcc_customer": warehouses * DISTRICTS * customers,
-    }
-    for table, size in sizes.items():
-        [(rows,)] = await db.sql(count_query(table, warehouses))
-        assert rows == size, f"{table} has {rows:,} rows instead of {size:,}"
+async def tables_are_whole(db: Db, prefix: str, warehouses: int, items: int, customers: int) -> None:
+    [(rows,)] = await db.sql(f"SELECT COUNT(*) FROM {prefix}item")
+    assert rows == items, f"{prefix}item has {rows:,} rows instead of {items:,}"
+    sizes = {"warehouse": 1, "stock": items, "district": DISTRICTS, "customer": DISTRICTS * customers}
+    for warehouse in range(1, warehouses + 1):
+        for table, size in sizes.items():
+            rows = await count_rows(db, prefix, f"@{table}", "TRUE", warehouse)
+            assert rows == size, f"{prefix}{table} has {rows:,} rows instead of {size:,} in warehouse {warehouse}"
 
 
 @tpcc.check
-async def data_are_consistent(db: Db, warehouses: int, customers: int) -> str:
-    """Each condition is one statement, which sees one moment, so this holds during a run too."""
-    broken = []
-    for number, (rows, condition) in CONDITIONS.items():
-        values = [delivered_orders(customers)] if "$1" in condition else []
-        [(wrong,)] = await db.sql(f"{count_query(rows, warehouses)} AND ({condition}) IS NOT TRUE", *values)
-        if wrong:
-            broken.append(f"condition {number} fails for {wrong:,} rows")
+async def data_are_consistent(db: Db, prefix: str, warehouses: int, customers: int) -> str:
+    """Each condition is one statement per warehouse, which sees one moment, so this holds during a run too."""
+    wrong = dict.fromkeys(CONDITIONS, 0)
+    for warehouse in range(1, warehouses + 1):
+        for number, (rows, condition) in CONDITIONS.items():
+            values = [delivered_orders(customers)] if "$2" in condition else []
+            wrong[number] += await count_rows(db, prefix, rows, f"({condition}) IS NOT TRUE", warehouse, *values)
+    broken = [f"condition {number} fails for {count:,} rows" for number, count in wrong.items() if count]
     assert not broken, ", ".join(broken)
     return f"all {len(CONDITIONS)} consistency conditions"
+
+
+# ---- the traits
+
+
+async def find_size(
+    db: Db, given: set[str], prefix: str, warehouses: int, items: int, customers: int
+) -> dict[str, int]:
+    [row] = await db.sql(
+        f"""SELECT (SELECT MAX(w_id) FROM {prefix}warehouse), (SELECT MAX(i_id) FROM {prefix}item),
+            (SELECT MAX(c_id) FROM {prefix}customer WHERE c_w_id = 1 AND c_d_id = 1)"""
+    )
+    wanted = {"warehouses": warehouses, "items": items, "customers": customers}
+    found = {name: count or 0 for name, count in zip(wanted, row, strict=True)}
+    for name, count in found.items():
+        if count < (wanted[name] if name in given else 1):
+            raise UsageError(f"the tables have only {count:,} {name}")
+    return found
+
+
+def key_ranges(prefix: str, warehouses: int, items: int, customers: int) -> dict[str, list[int]]:
+    """The history has no primary key, so it cannot be split in advance."""
+    of_districts = [warehouses, DISTRICTS, customers]
+    ranges = {"warehouse": [warehouses], "district": [warehouses, DISTRICTS], "item": [items]}
+    ranges |= {"stock": [warehouses, items], "customer": of_districts, "orders": of_districts}
+    ranges |= {"new_order": of_districts, "order_line": [*of_districts, 5]}  # each order has at least 5 lines
+    return {prefix + table: limits for table, limits in ranges.items()}
+
+
+tpcc.traits(
+    stateless=True,  # remove this if your copy keeps state in variables
+    external=["prepared_by"],
+    find_size=find_size,
+    key_ranges=key_ranges,
+    batch_sizes={"add_item": 10_000, "add_warehouse": 100, "add_stock": 5000, "add_customer": 3000, "add_order": 1500},
+    growing=["new_order", "payment", "delivery"],
+    tpmc="new_order",
+)

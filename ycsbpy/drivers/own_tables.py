@@ -137,6 +137,8 @@ class Guard:
 
     may_be_at_work = True
     """After a failure: whether the server may still work on a statement that was given up."""
+    is_repeatable = False
+    """Whether the function has only read and defined objects so far, so that a second call writes nothing twice."""
 
     def __init__(self, rights: Rights) -> None:
         self.rights = rights
@@ -166,6 +168,9 @@ class LoadLog:
     begin_entry: Callable[[int], tuple[str, Sequence[object]]]
     finish_entry: Callable[[range], tuple[str, Sequence[object]]]
     """The first and the last statement of a block, with their values."""
+    read_again: Callable[[], Awaitable[LoadLog]]
+    compact: Callable[[], Awaitable[None]]
+    """Merges adjacent entries in the database, which keeps the log small."""
 
     def missing(self, records: range) -> list[range]:
         """The runs of these records that are in no block."""
@@ -185,6 +190,9 @@ class OwnTables(ABC):
     """What the database calls one of them."""
     has_objects: ClassVar[bool] = False
     """Whether a scenario can own more than ``tables=`` in this database."""
+    stores_in_key_order: ClassVar[bool] = False
+    """Whether the layout of a table is the same for any order of its inserts. In PostgreSQL's heap it is not, and the
+    planner reads ranges differently if the rows were not inserted in key order."""
 
     @abstractmethod
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
@@ -261,8 +269,8 @@ class OwnTables(ABC):
     async def drop_statement(self, names: Sequence[str]) -> str:
         """What users can send themselves to delete these tables, if ycsbpy must not."""
 
-    async def analyze(self, names: Sequence[str]) -> None:  # noqa: B027  optional
-        """Update the database's statistics after a load."""
+    async def analyze(self, names: Sequence[str], clients: int, say: Callable[[str], None]) -> None:  # noqa: B027  optional
+        """Update the database's statistics after a load, for up to ``clients`` tables at a time."""
 
     async def create_key_table(self, table: str) -> None:  # noqa: B027  optional
         """Create the table for a scenario's calls on keys, so that its first call need not. Raises ``UsageError`` if

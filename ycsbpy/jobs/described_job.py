@@ -12,9 +12,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
-from ycsbpy.jobs.existing_table import ask, is_described
+from ycsbpy.jobs.existing_table import ask, is_described, reads_properties
 from ycsbpy.jobs.job import Completion, Job
-from ycsbpy.tables.as_loaded import as_loaded
+from ycsbpy.tables.as_loaded import as_loaded, as_planned
 from ycsbpy.tables.description import may_be_cured
 from ycsbpy.tables.resume import rest_of_load
 from ycsbpy.workload.registry import ConfigWithWorkload
@@ -53,7 +53,7 @@ def job_for(
 
 def described_job(make: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
     """The run that ``make`` returns for the configuration, once the description of the table has completed that."""
-    if not is_described(database, config, driver):
+    if not reads_properties(database, config, driver):
         return make(config)
     return _job_to_complete(Completion(config, as_loaded, make), _STAND_INS_OF_RUNS, database, driver)
 
@@ -78,6 +78,8 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
 
 
 async def _config_for_rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    if table.description is None:
+        config = as_planned(table, config)
     if (rest := await rest_of_load(driver, table, config)) is None:
         raise LoadComplete
     return rest

@@ -10,6 +10,7 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.as_loaded import as_loaded
 from ycsbpy.tables.extent import Undeleted, undeleted_records
 from ycsbpy.tables.which_life import open_table
@@ -23,7 +24,16 @@ if TYPE_CHECKING:
     from ycsbpy.tables.description import Description
     from ycsbpy.tables.table import Table
 
-__all__ = ["ask", "described", "is_described", "is_empty", "stored_description", "undeleted", "unread"]
+__all__ = [
+    "ask",
+    "described",
+    "is_described",
+    "is_empty",
+    "reads_properties",
+    "stored_description",
+    "undeleted",
+    "unread",
+]
 
 Answer = TypeVar("Answer")
 Other = TypeVar("Other")
@@ -35,7 +45,7 @@ def described(database: str, config: Config, *, driver: DriverBase | None = None
     Raises ``PropertyError`` if the user has set a value that contradicts it, and ``ClusterError`` or ``DriverError`` if
     the cluster does not answer. Without a cluster, nothing changes. With ``on_workers``, only they need to reach it.
     """
-    if not is_described(database, config, driver):
+    if not reads_properties(database, config, driver):
         return config
     try:
         return ask(database, config, driver, lambda opened, table: as_loaded(opened, table, config), config)
@@ -83,6 +93,12 @@ def is_described(database: str, config: Config, driver: DriverBase | None) -> bo
     if driver is None and database == DATABASE_TIKV:
         return True
     return capabilities_of(driver_class(database) if driver is None else driver).has_catalog
+
+
+def reads_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
+    """Whether a run takes properties from the database: from the manifest, or from the size of a scenario's tables."""
+    can_find_size = isinstance(config, LoadConfig) and config.can_find_size
+    return is_described(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 
 def ask(

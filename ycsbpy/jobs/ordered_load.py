@@ -6,10 +6,12 @@ import asyncio
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError
+from ycsbpy.config.outages import load_backoff
+from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.load_in_steps import StepsKeeper
+from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted
 
@@ -28,6 +30,7 @@ if TYPE_CHECKING:
 __all__ = ["finish_load", "steps_in_order"]
 
 _ADVICE = "load --resume calls it again"
+_CONNECTIONS_BROKE = "connections broke at the end of the load"
 
 
 @asynccontextmanager
@@ -85,25 +88,45 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
         running.problems.append(problem)
     if await running.agree(problem is None) and isinstance(keeper, StepsKeeper):
         await keeper.finish()
+        await running.stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
 
 
 async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
     """Check the log of blocks, and call ``after_load``. Return why the load is incomplete."""
-    job, keeper = running.job, running.keeper
-    servers_lost = 0 if keeper is None else keeper.disturbances.servers_lost
-    try:
+    keeper, life = running.keeper, life_of(running.job.workload)
+    has_log = keeper is not None and keeper.has_log
+
+    def failure(error: YcsbpyError) -> Problem:
+        return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
+
+    async def attempt() -> Problem | None:
+        """Raises ``ClusterError`` if another attempt is safe."""
+        servers_lost = 0 if keeper is None else keeper.disturbances.servers_lost
         if isinstance(keeper, StepsKeeper) and (gone := await keeper.take_back_lost_blocks()):
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
-        await running.stop.unless_requested(life_of(job.workload).finish_load(driver, table, running.say))
-    except (ClusterError, RunError, UsageError) as error:
-        return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
-    if running.stop.reason:
-        return _incomplete(running, f"after_load was stopped; {_ADVICE}")
-    if keeper is not None and keeper.disturbances.servers_lost > servers_lost:
+        try:
+            await life.finish_load(driver, table, running.say)
+        except ClusterError as error:
+            if not life.can_retry_finish():
+                return failure(error)
+            raise
+        if keeper is None or keeper.disturbances.servers_lost == servers_lost:
+            return None
+        if has_log and life.can_retry_finish() and load_backoff(running.job.config):
+            raise ClusterError(_CONNECTIONS_BROKE)  # a failover may have lost batches or indexes
         await keeper.take_back(keeper.part.end - 1)
-        return _incomplete(running, "connections broke at the end of the load; load --resume continues it")
-    return None
+        return _incomplete(running, f"{_CONNECTIONS_BROKE}; load --resume continues it")
+
+    try:
+        if has_log and table is not None:
+            finishing = retry_after_outage(attempt, table, running.job.config, running.say)
+        else:
+            finishing = attempt()
+        problem = await running.stop.unless_requested(finishing)
+    except (ClusterError, RunError, UsageError) as error:
+        return failure(error)
+    return _incomplete(running, f"after_load was stopped; {_ADVICE}") if running.stop.reason else problem
 
 
 def _incomplete(running: RunningJob, text: str) -> Problem:

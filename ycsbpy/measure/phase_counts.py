@@ -83,6 +83,7 @@ class PhaseCounts:
     engine: str = adds_up(_common_engine, default="")
     why_python: str = first_given("")
     sql_scenario: str = first_given("")
+    tpmc_operation: str = first_given("")
     # Too large for ``Progress``. A ``WindowSink`` gets each second of them.
     series: Mapping[str, Series] = summed_by_key()
     inner: Mapping[str, Series] = summed_by_key()

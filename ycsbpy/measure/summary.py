@@ -241,6 +241,8 @@ class Summary:
     """The number of records that each load step has written. Only a scenario's batched load has this."""
     sql_scenario: str = ""
     """The name of the scenario, if it ran on an SQL server. Reports before version 0.7.0 have none."""
+    tpmc_operation: str = ""
+    """The operation that ``tpmc`` counts, if the scenario declares one."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -285,7 +287,7 @@ class Summary:
     @property
     def tpmc(self) -> float | None:
         """Unofficial tpmC: new orders per minute, including those that roll back on purpose. ``None`` unless this is a
-        run of ``tpcc``."""
+        run of ``tpcc``, or of another scenario with the trait ``tpmc``."""
         return throughputs(self).get("tpmc")
 
     @property
@@ -455,8 +457,9 @@ def throughputs(summary: Summary) -> dict[str, float]:
     if not summary.sql_scenario or summary.phase == "load" or not summary.elapsed_ns:
         return {}
     counts = {"tps": summary.accounting.ok, "qps": sum(map(queries, summary.calls.values()))}
-    if summary.sql_scenario == "tpcc" and "new_order" in summary.by_kind:
-        counts["tpmc"] = 60 * summary.by_kind["new_order"].ok
+    undeclared = "new_order" if summary.sql_scenario == "tpcc" else ""  # in reports and copies from version 0.7.0
+    if (operation := summary.tpmc_operation or undeclared) in summary.by_kind:
+        counts["tpmc"] = 60 * summary.by_kind[operation].ok
     return {name: count / summary.seconds for name, count in counts.items()}
 
 

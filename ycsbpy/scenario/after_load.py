@@ -3,15 +3,18 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.long_work import telling_time
+from ycsbpy.measure.long_work import run_concurrently, telling_time
+from ycsbpy.scenario.traits import items_of
 from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.scenario.definition import Step
     from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = ["call_after_load"]
@@ -23,10 +26,14 @@ _FIRST_PAUSE_S = 5.0
 async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
     """Raises ``RunError`` for a mistake of the scenario, and ``ClusterError`` if the database fails."""
     scenario = config.scenario
+
+    async def call(step: Step, *item: object) -> None:
+        with unmeasured_db(scenario, config, driver, only_reads=False) as db:
+            await call_step(db, step, scenario, config, *item)
+
     for name, step in scenario._after_load_steps.items():
-        say(f"after the load: {name} …")
-        with (
-            telling_time(say, f"after the load: {name},", _FIRST_PAUSE_S),
-            unmeasured_db(scenario, config, driver, only_reads=False) as db,
-        ):
-            await call_step(db, step, scenario, config)
+        title = f"after the load: {name}"
+        say(f"{title} …")
+        calls = [partial(call, step, *item) for item in items_of(step, scenario, config)]
+        with telling_time(say, f"{title},", _FIRST_PAUSE_S):
+            await run_concurrently(calls, config.integer("threadcount"), say, title)

@@ -2,6 +2,7 @@
 
 On an SQL server a block is also one transaction, which merges its inserts and adds itself to the log of the load. So
 ``--resume`` writes no record twice, whatever keys the tables have. After conflicts, a block takes several transactions.
+When the runner retries a block, the log also decides whether a commit without a response has happened.
 """
 # ruff: noqa: SLF001  these parts of Db are hidden from users
 
@@ -13,14 +14,16 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from ycsbpy._native.workload import DrawSource, RecordLoop
-from ycsbpy.errors import UsageError
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
-from ycsbpy.ops import Phase
+from ycsbpy.ops import Outcome, Phase
 from ycsbpy.scenario.db import check_calls
+from ycsbpy.scenario.expected import expected_name
 from ycsbpy.scenario.steps import Performer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Awaitable, Callable, Iterator
 
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.own_tables import LoadLog
@@ -32,6 +35,8 @@ __all__ = ["Blocks", "block_size"]
 _MOST_RECORDS = 1000
 _FEWEST_BLOCKS = 256
 _SHRINK_AFTER_CONFLICT = 8
+_MAX_HALVINGS = 4
+"""Each retry of a block halves its transactions, in case they take longer than the timeout."""
 
 
 def block_size(recordcount: int) -> int:
@@ -64,6 +69,15 @@ def _with_merged_inserts(load_block: Function) -> Function:
 
 
 @dataclass(slots=True)
+class _Attempts:
+    """What is known about a block that has not succeeded yet."""
+
+    last_start: int
+    """The first record of the block's latest transaction."""
+    count: int = 0
+
+
+@dataclass(slots=True)
 class Blocks:
     """The blocks of a load step. An operation has the number of its block's first record."""
 
@@ -73,6 +87,8 @@ class Blocks:
     offset: int
     """What the log adds to the numbers of this step."""
     log: LoadLog | None
+    before_block: Callable[[], Awaitable[None]]
+    _unfinished: dict[int, _Attempts] = field(default_factory=dict)
     most_in_transaction: int = field(init=False)
     """How many records a transaction may have. Each conflict lowers this for all clients, because records that change
     the same rows deadlock only if a transaction has several of them."""
@@ -88,11 +104,24 @@ class Blocks:
             await function(db, source.draw(number))
 
         async def in_transactions(db: Db, draw: Draw) -> None:
-            for missing in self._missing_parts(db, draw.number):
+            await self.before_block()
+            attempts = self._unfinished.setdefault(draw.number, _Attempts(draw.number))
+            retries, attempts.count = attempts.count, attempts.count + 1
+            block, log, max_records = self._block(draw.number), self.log, self.size
+            if retries and log is not None:
+                log = await db._with_reply(self._read_settled_log(db._calls, log, attempts.last_start))
+                max_records = max(1, self.size >> min(retries, _MAX_HALVINGS))
+            for missing in self._missing_parts(block, log):
                 rest = missing
                 while rest:
-                    attempt = partial(self._attempt_transaction, function, source, rest, itertools.count())
-                    rest = await db._combined(db._committed(attempt, (), mode), 1)
+                    attempts.last_start = rest.start
+                    attempt = partial(
+                        self._attempt_transaction, function, source, rest[:max_records], itertools.count()
+                    )
+                    rest = rest[await db._combined(db._committed(attempt, (), mode), 1) :]
+            del self._unfinished[draw.number]
+            if skipped := len(block) - sum(map(len, self._missing_parts(block, self.log))):
+                db.count(SKIPPED_RECORDS, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
             is_transaction = bool(step.transaction) and not table.is_raw
@@ -112,8 +141,8 @@ class Blocks:
 
     async def _attempt_transaction(
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
-    ) -> range:
-        """Load the first of these records in the transaction of ``db``, and return the others."""
+    ) -> int:
+        """Load the first of these records in the transaction of ``db``, and return how many it has loaded."""
         if next(earlier_attempts):
             self.most_in_transaction = max(1, self.most_in_transaction // _SHRINK_AFTER_CONFLICT)
         transaction = db._calls
@@ -126,7 +155,7 @@ class Blocks:
         except Exception as error:
             transaction.name_caller(db._failure or error)
             raise
-        return records[count:]
+        return count
 
     async def _finish(self, transaction: Any, records: range) -> None:
         """Send the inserts that wait, and complete the entry in the log."""
@@ -137,15 +166,30 @@ class Blocks:
     def _block(self, first: int) -> range:
         return range(first, min(first + self.size, self.records.stop))
 
-    def _missing_parts(self, db: Db, first: int) -> list[range]:
-        """The parts of a block that no earlier load has committed."""
-        block = self._block(first)
-        missing = [block]
-        if self.log is not None:
-            missing = [_moved(run, -self.offset) for run in self.log.missing(_moved(block, self.offset))]
-        if skipped := len(block) - sum(map(len, missing)):
-            db.count(SKIPPED_RECORDS, skipped)
-        return missing
+    async def _read_settled_log(self, session: Any, log: LoadLog, first: int) -> LoadLog:
+        """Read the log after the failed transaction that began at the record ``first`` has ended in the server. That
+        transaction has locked its log entry, so inserting the same entry waits for its commit or its rollback."""
+        transaction = session.begin()
+        try:
+            await transaction.sql(*log.begin_entry(self.offset + first))
+        except StatementError as error:
+            if not expected_name(error, frozenset({"duplicate_key"})):
+                raise
+        finally:
+            await transaction.rollback()
+        try:
+            log = await log.read_again()
+        except ClusterError as error:
+            raise StatementError(Outcome.FAILED, "connection_lost", str(error)) from error
+        if log.is_torn:
+            raise UsageError("a statement has committed a part of a batch, so the batch cannot be retried")
+        return log
+
+    def _missing_parts(self, block: range, log: LoadLog | None) -> list[range]:
+        """The parts of a block that are not in the log."""
+        if log is None:
+            return [block]
+        return [_moved(run, -self.offset) for run in log.missing(_moved(block, self.offset))]
 
 
 def _moved(numbers: range, offset: int) -> range:

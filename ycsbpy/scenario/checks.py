@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
+from ycsbpy.measure.long_work import telling_time
 from ycsbpy.scenario.db import Db, database_failure, is_mistake
 from ycsbpy.scenario.steps import exception_text, with_parameters
 from ycsbpy.scenario.unmeasured import call_with, unmeasured_db
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
 
 __all__ = ["run_checks"]
 
+_FIRST_PAUSE_S = 10.0
+
 
 async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say: Callable[[str], None]) -> str:
     """Run all checks, and return one line about them.
@@ -33,7 +36,10 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
     for name, step in scenario.checks.items():
         say(f"checking {name} …")
         try:
-            with unmeasured_db(scenario, config, driver, only_reads=True) as db:
+            with (
+                telling_time(say, f"checking {name},", _FIRST_PAUSE_S),
+                unmeasured_db(scenario, config, driver, only_reads=True) as db,
+            ):
                 seen = await _call_unless_empty(db, with_parameters(step, scenario, config))
         except _EmptyTableError:
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))

@@ -9,15 +9,16 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.property_class import Property, Section
-from ycsbpy.config.shipped_workloads import is_script
+from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, is_script
 from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.scenario import oltp_rules
+from ycsbpy.scenario import traits
 from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, scenario_in
 from ycsbpy.scenario.signatures import check_signature
+from ycsbpy.scenario.steps import call_plain, with_parameters
 from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of, workers_property
 
 if TYPE_CHECKING:
@@ -48,19 +49,25 @@ class ScenarioConfig(LoadConfig):
 
     @property
     def scenario(self) -> Scenario:
-        return self.adapted(scenario_in(self.source) if isinstance(self.source, Script) else self.source)
+        return self.adapted(self._declared)
+
+    @property
+    def _declared(self) -> Scenario:
+        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
+
+    def _item_functions(self) -> list[Step]:
+        """The ``for_each`` functions of ``after_load``, including those that return no item."""
+        return [step._for_each for step in self._declared._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapted(self, scenario: Scenario) -> Scenario:
-        if oltp_rules.is_oltp(self):
-            scenario = oltp_rules.without_unused_steps(scenario, self)
-        return _with_chosen_transactions(scenario, self)
+        return _with_chosen_transactions(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
         return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BLOCKS)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
-        around = (*scenario.schema_steps.values(), *scenario._after_load_steps.values())  # noqa: SLF001  ours
+        around = (*scenario.schema_steps.values(), *scenario._after_load_steps.values(), *self._item_functions())  # noqa: SLF001  ours
         names = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario), *around])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
@@ -82,7 +89,7 @@ class ScenarioConfig(LoadConfig):
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
         steps = [step for step in (*scenario.steps, *_plain_steps(scenario)) if step not in idle]
         choices = [*(step.weight_function for step in operations), *(step._transaction_function for step in steps)]  # noqa: SLF001  ours
-        used = scenario._inputs_of([*steps, *filter(None, choices)])  # noqa: SLF001  ours
+        used = scenario._inputs_of([*steps, *filter(None, choices), *self._item_functions()])  # noqa: SLF001  ours
         of_load = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario)])  # noqa: SLF001  ours
         return {
             "load_parameters": [name for name in scenario.parameters if name in of_load],
@@ -93,31 +100,42 @@ class ScenarioConfig(LoadConfig):
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop(self) -> None:
-        if oltp_rules.is_oltp(self):
-            oltp_rules.check_may_drop(self)
+        if name := traits.external_parameter(self.scenario, self):
+            raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
     def for_command(self, command: Command) -> Config:
-        config: Config = self
-        if oltp_rules.is_oltp(self):
-            config = oltp_rules.for_load(self) if command == "load" else oltp_rules.for_run(self)
+        if command == "load" and (name := traits.external_parameter(self.scenario, self)):
+            raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
+        config = traits.for_partial_load(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
-        return config._with_blocks(command)  # noqa: SLF001  of the same class
+        warnings = [*config.warnings, *traits.validation_warnings(config, command)]
+        if command != "load":
+            warnings += self._unused_parameter_warnings()
+        return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_blocks(command)  # noqa: SLF001  of the same class
+
+    def _unused_parameter_warnings(self) -> list[str]:
+        """Name the parameters that the user has set, although neither this run nor a check uses them."""
+        scenario = self.scenario
+        of_checks = scenario._inputs_of(scenario.checks.values())  # noqa: SLF001  ours
+        return [
+            f"{name}: has no effect: no operation of this run uses it"
+            for name in self.parameter_roles()["unused_parameters"]
+            if self.was_set(name) and not self.is_example(name) and name not in of_checks
+        ]
 
     def _with_blocks(self, command: Command) -> Config:
-        from ycsbpy.scenario.blocks import block_size
-
         config = replace(self, is_of_load=command == "load")
         if command == "load":
             self.check_load()
-        if not self.scenario.loads_in_blocks:
+        if not self._declared.loads_in_blocks:
             return config
         if command != "load" and not self.is_default("batch.size"):
             if self.is_example("batch.size"):
                 return config.without("batch.size")
             return config.without("batch.size").with_warning(no_effect("batch.size", "it is for the scenario's load"))
         if command == "load" and not self.was_set("batch.size"):
-            largest = max(len(numbered.numbers) for numbered in self.numbered_steps())
-            return config.with_value("batch.size", str(block_size(largest)), DEFAULT_BLOCKS)
+            largest = max(map(self.default_batch_size, self.numbered_steps()))
+            return config.with_value("batch.size", str(largest), DEFAULT_BLOCKS)
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
@@ -147,13 +165,14 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = scenario_in(source) if isinstance(source, Script) else source
     extra = [*extra, *_properties(scenario, _checksum_of(source))]
-    if identity_of(source) is IDENTITIES["oltp"]:
-        extra = [oltp_rules.with_sysbench_names(entry) for entry in extra]
     if all(entry.name != WORKERS for entry in extra):
-        extra.append(workers_property(is_shipped=identity_of(source) is not None))
+        extra.append(workers_property(is_stateless=scenario._traits.stateless))  # noqa: SLF001  ours
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
-    if identity_of(source) is IDENTITIES["oltp"]:
-        config = oltp_rules.with_implied_values(config, str(named[0]))
+    if named[0] in SYSBENCH_TESTS and config.rank("test") < Rank.OPTION:
+        test = Setting(SYSBENCH_TESTS[str(named[0])], f"-P {named[0]}", Rank.OPTION)
+        config = replace(config, settings={**config.settings, "test": test})
+    if name := traits.external_parameter(scenario, config):
+        config = config.with_value("ignoremanifest", "true", name)
     _check(config, scenario)
     config = _with_chosen_weights(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
@@ -182,7 +201,7 @@ def _checksum_of(source: Script | Scenario) -> str | None:
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
     timestamps = shown(bool(scenario.read_timestamps))
     return [
-        *scenario.parameters.values(),
+        *map(_with_sysbench_names, scenario.parameters.values()),
         *(
             Property(f"weight.{name}", Kind.FLOAT, shown(float(step.weight)), "Its weight.", minimum=0, maximum=1e18)
             for name, step in scenario.operations.items()
@@ -195,6 +214,12 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
         ),
         Property(CHECKSUM, Kind.TEXT, checksum, "Shows whether two results are of the same scenario."),
     ]
+
+
+def _with_sysbench_names(entry: Property) -> Property:
+    """Let a parameter ``test`` also accept sysbench's full names for its choices, such as ``oltp_read_write``."""
+    aliases = tuple((name, test) for name, test in SYSBENCH_TESTS.items() if test in entry.choices)
+    return replace(entry, aliases=aliases) if entry.name == "test" else entry
 
 
 def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]) -> Config:
@@ -219,8 +244,6 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
 
 def _with_chosen_weights(config: Config, scenario: Scenario) -> Config:
     """Set the weights that depend on parameters, unless the user has set them."""
-    from ycsbpy.scenario.steps import call_plain
-
     weights = {}
     for name, step in scenario.operations.items():
         if step.weight_function is not None and not config.was_set(f"weight.{name}"):
@@ -232,8 +255,6 @@ def _with_chosen_weights(config: Config, scenario: Scenario) -> Config:
 
 def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
     """Set the ``transaction`` of each operation for which it depends on parameters."""
-    from ycsbpy.scenario.steps import call_plain
-
     chosen = {
         name: replace(step, transaction=checked_mode(call_plain(function, scenario, config), name))
         for name, step in scenario.operations.items()
@@ -246,8 +267,6 @@ def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
 
 
 def _check(config: Config, scenario: Scenario) -> None:
-    from ycsbpy.scenario.steps import with_parameters
-
     for name, reason in _REFUSED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
@@ -278,6 +297,8 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
     if unused:
         text = f"the scenario does not use {', '.join(unused)}"
         warnings.append(no_effect(unused, "the scenario does not use it", text))
+    if scenario._traits.external and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
+        warnings.append(f"--table names only the scenario's metadata; {traits.advice_on_tables(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(
             "the scenario has a schema but no tables=[…], so its load is slow, and nothing checks its tables"

@@ -6,7 +6,7 @@ import inspect
 import math
 import re
 from collections.abc import Callable, Coroutine, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, overload
 
 from ycsbpy.config.masking import remember
@@ -19,7 +19,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.expected import checked_names
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
 __all__ = [
     "MOST_RECORDS",
@@ -69,6 +69,24 @@ class Step:
     """Returns the weight for the parameters of a command. ``weight`` is then the one for their defaults."""
     _transaction_function: Step | None = None
     """Returns ``transaction`` for the parameters of a command."""
+    _for_each: Step | None = None
+    """Returns the items for which an ``after_load`` function is called."""
+
+
+@dataclass(frozen=True, slots=True)
+class Traits:
+    """The arguments of ``Scenario.traits``."""
+
+    stateless: bool = False
+    external: Sequence[str] = ()
+    find_size: Step | None = None
+    key_ranges: Step | None = None
+    batch_sizes: Mapping[str, int] = field(default_factory=dict)
+    partial_load: Mapping[str, bool | float | str] = field(default_factory=dict)
+    growing: Collection[str] | None = None
+    shrinking: Collection[str] = ()
+    tpmc: str = ""
+    validate: Step | None = None
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -127,6 +145,7 @@ class Scenario:
         self._connect_steps: dict[str, Step] = {}
         self._drop_steps: dict[str, Step] = {}
         self._transactions = transactions
+        self._traits = Traits()
 
     def __repr__(self) -> str:
         return f"<scenario {self.name}: {', '.join(self.operations) or 'no operations'}>"
@@ -348,12 +367,27 @@ class Scenario:
 
         return add if function is None else add(function)
 
-    def after_load(self, function: Decorated, /) -> Decorated:
+    @overload
+    def after_load(self, function: Decorated, /) -> Decorated: ...
+    @overload
+    def after_load(self, /, *, for_each: Callable[..., Iterable[object]]) -> Callable[[Decorated], Decorated]: ...
+    def after_load(
+        self, function: Function | None = None, /, *, for_each: Callable[..., Iterable[object]] | None = None
+    ) -> Callable[..., Any]:
         """Finish the load, for example by building indexes. Decorate ``async def NAME(db)``, which is called once after
         the load steps, outside a transaction. The load is complete only when the function has succeeded; until then,
-        ``--resume`` calls it again."""
-        _add_step(self._after_load_steps, _make_step(function, ("db",), "", transaction=False))
-        return function
+        ``--resume`` calls it again.
+
+        ``for_each`` is a function that takes parameters by name and returns items, such as table names. Then decorate
+        ``async def NAME(db, item)``. Up to ``threadcount`` items, and at most 16, are processed in parallel.
+        """
+
+        def add(function: Function) -> Function:
+            step = _make_step(function, ("db",) if for_each is None else ("db", "item"), "", transaction=False)
+            _add_step(self._after_load_steps, replace(step, _for_each=_optional_step("for_each", for_each)))
+            return function
+
+        return add if function is None else add(function)
 
     def schema(self, function: Decorated, /) -> Decorated:
         """Create the scenario's ``tables``. Decorate ``async def NAME(db)``, which a load calls first."""
@@ -410,6 +444,63 @@ class Scenario:
         _add_step(self.checks, _make_step(function, ("db",), "", transaction=False))
         return function
 
+    def traits(
+        self,
+        *,
+        stateless: bool = False,
+        external: Sequence[str] = (),
+        find_size: Function | None = None,
+        key_ranges: Callable[..., Mapping[str, Sequence[int]]] | None = None,
+        batch_sizes: Mapping[str, int] | None = None,
+        partial_load: Mapping[str, bool | float | str] | None = None,
+        growing: Sequence[str] | None = None,
+        shrinking: Sequence[str] = (),
+        tpmc: str = "",
+        validate: Callable[..., Sequence[str] | None] | None = None,
+    ) -> None:
+        """Declare what ycsbpy cannot tell from the scenario's functions. Call this once, at the end of the file. The
+        functions among the arguments take parameters by name.
+
+        - ``stateless``: the functions depend only on their arguments, and change nothing but the database. ycsbpy then
+          uses ``workers=auto``, and finds the SQL to prepare by calling the operations with made-up results.
+        - ``external``: the parameters that select another tool's tables if they differ from their defaults. Such
+          tables are never loaded or dropped.
+        - ``find_size``: ``async def NAME(db, given)`` returns the parameter values that describe tables without a
+          manifest. ``given`` has the names that the user has set, and those keep their values.
+        - ``key_ranges``: returns, for each large table, the highest value of each primary key column; the values
+          begin at 1. It enables ``--pre-split``, and spreads the batches of a load over the key space.
+        - ``batch_sizes``: the default number of records per batch, by load step.
+        - ``partial_load``: the parameter values with which a load needs no ``after_load``, so that ``--shard`` or
+          ``insertstart`` can divide it.
+        - ``growing``: the operations that add rows, after which a sweep reloads. By default, all do.
+        - ``shrinking``: the operations that delete rows which later runs need.
+        - ``tpmc``: the operation whose throughput per minute is reported as tpmC.
+        - ``validate``: ``def NAME(command)`` gets ``"load"`` or ``"run"``, and returns warnings or raises
+          ``UsageError``.
+        """
+        batch_sizes, partial_load = batch_sizes or {}, partial_load or {}
+        for names, declared, noun in (
+            ([*external, *partial_load], self.parameters, "parameter"),
+            ([*batch_sizes], self._load_steps, "load step"),
+            ([*(growing or ()), *shrinking, *filter(None, [tpmc])], self.operations, "operation"),
+        ):
+            if unknown := [name for name in names if name not in declared]:
+                raise UsageError(f"traits: no {noun} {unknown[0]!r:.50} was declared before this line")
+        if not all(isinstance(size, int) and size > 0 for size in batch_sizes.values()):
+            raise UsageError("traits: each of batch_sizes must be a whole number, 1 or more")
+        self._traits = Traits(
+            stateless=stateless,
+            external=external,
+            find_size=None if find_size is None else _make_step(find_size, ("db", "given"), "", transaction=False),
+            key_ranges=_optional_step("key_ranges", key_ranges),
+            batch_sizes=batch_sizes,
+            partial_load=partial_load,
+            growing=growing,
+            shrinking=shrinking,
+            tpmc=tpmc,
+            validate=_optional_step("validate", validate),
+        )
+
 
 def _make_step(function: Function, first: tuple[str, ...], name: str, transaction: Mode) -> Step:
     if not callable(function):
@@ -455,6 +546,12 @@ def _plain_step(name: str, function: Callable[..., object]) -> Step:
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
     return Step(name, cast("Function", function), tuple(named))
+
+
+def _optional_step(name: str, function: Callable[..., object] | None) -> Step | None:
+    if function is not None and (not callable(function) or inspect.iscoroutinefunction(function)):
+        raise UsageError(f"{name} must be a plain function that takes parameters by name, not {function!r:.40}")
+    return None if function is None else _plain_step(name, function)
 
 
 def checked_tables(tables: object) -> tuple[str, ...]:

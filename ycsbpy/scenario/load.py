@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 from bisect import bisect_right
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import REPEATS
+from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE, REPEATS
 from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import StepSize, records_in
-from ycsbpy.ops import Operation, Phase
-from ycsbpy.scenario.blocks import Blocks, block_size
+from ycsbpy.ops import Operation, Outcome, Phase
+from ycsbpy.scenario.batch_order import StripedOrder
+from ycsbpy.scenario.blocks import Blocks
 from ycsbpy.scenario.repeating import RepeatingTable
 from ycsbpy.scenario.step_order import StepOrder
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
@@ -22,12 +26,16 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.own_tables import LoadLog
+    from ycsbpy.drivers.own_tables import LoadLog, OwnTables
     from ycsbpy.ops import Result
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.db import Table
+    from ycsbpy.scenario.definition import Function, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = ["ScenarioLoad"]
+
+_BATCHES_PER_COMPACTION = 1000
+_COMPACTION_TIMEOUT_S = 30.0
 
 
 @dataclass(slots=True)
@@ -44,6 +52,29 @@ class _Task:
     """Their numbers in the phase."""
     loaded: int = 0
     """The records that its successful operations have written."""
+    order: StripedOrder | None = None
+    """The order of its blocks, unless they are sent in key order."""
+
+
+class _RecordPerformer(Performer):
+    """Loads one record per operation. After an unknown outcome, the record may make only idempotent key-value calls."""
+
+    def __init__(self, step: Step, function: Function, table: Table, seed: int) -> None:
+        super().__init__(step, function, table, seed, Phase.LOAD)
+        self._idempotent = Performer(step, function, RepeatingTable.of(table, lambda _: False), seed, Phase.LOAD)
+        self.in_doubt: dict[int, Result] = {}
+        """The result of each record's first attempt with an unknown outcome."""
+        self.unrepeatable: set[int] = set()
+
+    def load(self, operation: Operation) -> Awaitable[Result]:
+        return self._repeat(operation) if operation.number in self.in_doubt else self.perform(operation)
+
+    async def _repeat(self, operation: Operation) -> Result:
+        result = await self._idempotent.perform(operation)
+        if result.error in (NOT_REPEATABLE, CHANGES_KEY):
+            self.unrepeatable.add(operation.number)
+            return self.in_doubt[operation.number]
+        return result
 
 
 class ScenarioLoad(ScenarioWorkload):
@@ -51,6 +82,9 @@ class ScenarioLoad(ScenarioWorkload):
 
     _log: LoadLog | None = None
     _can_repeat: Callable[[object], bool] | None = None
+    _can_roll_back = True
+    """False if a failed transaction may leave rows behind, as it does in MyISAM."""
+    _started_batches = 0
 
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
         super().__init__(scenario, config, seed)
@@ -61,7 +95,9 @@ class ScenarioLoad(ScenarioWorkload):
             StepSize(task.step.name, len(task.records), task.block) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else WHOLE
-        self._in_flight: set[int] = set()
+        self._in_flight: dict[tuple[int, int], int] = {}
+        """The numbers of the running operations, by their kinds and first records."""
+        self._record_performers: dict[int, _RecordPerformer] = {}
         self._next_operation = shard.index
         self._first_failed = math.inf
         self.order: StepOrder | None = None
@@ -79,7 +115,7 @@ class ScenarioLoad(ScenarioWorkload):
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
             if records := numbered.own_numbers(self.records):
-                block = min(most, block_size(len(numbered.numbers))) if adapts_blocks else most
+                block = min(most, self.config.default_batch_size(numbered)) if adapts_blocks else most
                 operations = range(first_operation, first_operation + len(records[::block]))
                 tasks.append(_Task(numbered.step, kind, numbered.numbers.start, records, block, operations))
                 first_operation = operations.stop
@@ -99,20 +135,41 @@ class ScenarioLoad(ScenarioWorkload):
         if phase != Phase.LOAD:  # explain shows a run too
             return super().draw(phase, number)
         task = self._tasks[bisect_right(self._first_operations, number) - 1]
-        self._in_flight.add(number)
+        index = number - task.operations.start
+        first_record = task.records.start + (task.order.batch_at(index) if task.order else index) * task.block
+        self._in_flight[task.kind, first_record] = number
         self._next_operation = number + self._shard.count
-        return Operation(task.records.start + (number - task.operations.start) * task.block, task.kind, b"")
+        return Operation(first_record, task.kind, b"")
 
     def completed(self, phase: int, operation: Operation, result: Result) -> None:
         task, first_record = self._by_kind[operation.kind], operation.number
-        number = task.operations.start + (first_record - task.records.start) // task.block
-        self._in_flight.discard(number)
+        number = self._in_flight.pop((task.kind, first_record))
         if result.outcome:
             self._first_failed = min(self._first_failed, number)
         else:
             task.loaded += self._count_new_records(task, first_record)
         if self.order is not None:
             self.order.note_end(task.kind, is_ok=not result.outcome)
+
+    def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
+        """After an unknown outcome, a batch needs the batch log, and a single record must be idempotent."""
+        if (performer := self._record_performers.get(operation.kind)) is None:
+            return self._can_roll_back and (self._log is not None or result.outcome is Outcome.FAILED)
+        if result.outcome is Outcome.UNKNOWN:
+            performer.in_doubt.setdefault(operation.number, result)
+        return operation.number not in performer.unrepeatable
+
+    async def _compact_log_if_due(self) -> None:
+        self._started_batches += 1
+        if self._started_batches % max(1, _BATCHES_PER_COMPACTION // self._shard.count) == 0:
+            await self.compact_log()
+
+    async def compact_log(self) -> None:
+        """Let the first load generator merge the entries of the batch log. The log stays correct if that fails."""
+        if self._log is not None and self._shard.index == 0:
+            with suppress(ClusterError, TimeoutError):
+                async with asyncio.timeout(_COMPACTION_TIMEOUT_S):
+                    await self._log.compact()
 
     def _count_new_records(self, task: _Task, first_record: int) -> int:
         """The records of a block, without those that an earlier load has committed."""
@@ -126,11 +183,21 @@ class ScenarioLoad(ScenarioWorkload):
 
     def loaded_until(self) -> int:
         """The number in the whole load before which this load generator has written all of its records."""
-        return self.records.start + records_in(self.sizes, self._whole_turns() * self._shard.count)
+        return self.records.start + records_in(
+            self.sizes, self._in_key_order(self._first_unfinished() - self._shard.index)
+        )
 
     def _whole_turns(self) -> int:
-        """How many of its first operations this load generator has ended with success."""
-        return self._shard.share(int(min(self._in_flight | {self._next_operation, self._first_failed})))
+        """How many of its first operations in key order this load generator has ended with success."""
+        return self._shard.share(self._in_key_order(self._first_unfinished()))
+
+    def _first_unfinished(self) -> int:
+        return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
+
+    def _in_key_order(self, operations: int) -> int:
+        """How many of these first operations have left no gap. In a striped step, only the log knows the progress."""
+        striped = (task.operations for task in self._tasks if task.order is not None)
+        return next((numbers.start for numbers in striped if operations in numbers), operations)
 
     def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
         if self.config.integer("batch.size") == 1:
@@ -139,24 +206,36 @@ class ScenarioLoad(ScenarioWorkload):
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         own_tables = capabilities_of(driver).own_tables
-        if self.scenario.loads_in_blocks and own_tables is not None and not self.config.boolean("ignoremanifest"):
-            self._log = await own_tables(driver).load_log(self.table)
+        if self.scenario.loads_in_blocks and own_tables is not None:
+            await self._prepare_batches(own_tables(driver))
         if self.config.origin("insertcount") == REPEATS:
             self._can_repeat = await own_tables(driver).repeatable_calls() if own_tables else lambda _: False
         return await super()._ycsbpy_connect(driver, phase, clients)
+
+    async def _prepare_batches(self, own: OwnTables) -> None:
+        """Read the batch log, and choose the order of the batches."""
+        self._can_roll_back = not await own.why_not_durable(self.tables)
+        if not self.config.boolean("ignoremanifest"):
+            self._log = await own.load_log(self.table)
+        has_key_ranges = self.scenario._traits.key_ranges is not None  # noqa: SLF001  hidden from users
+        if has_key_ranges and own.stores_in_key_order and self._log is not None and self._can_roll_back:
+            keeps_shards = not self.config.has_order  # each shard of such a load checks and resumes its own batches
+            for task in self._tasks:
+                task.order = StripedOrder(len(task.operations), self._shard.count, keeps_shards=keeps_shards)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
         if self._can_repeat is not None:
             table = RepeatingTable.of(table, self._can_repeat)
-        calls = {}
+        calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
             counted = replace(table, access=table.access.counted_as(task.kind))
             function = with_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._seed_of(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
-                blocks = Blocks(task.records, task.block, seed, task.offset, self._log)
+                blocks = Blocks(task.records, task.block, seed, task.offset, self._log, self._compact_log_if_due)
                 calls[task.kind] = blocks.performer(task.step, function, counted).perform
             else:
-                calls[task.kind] = Performer(task.step, function, counted, seed, Phase.LOAD).perform
+                self._record_performers[task.kind] = _RecordPerformer(task.step, function, counted, seed)
+                calls[task.kind] = self._record_performers[task.kind].load
         return calls

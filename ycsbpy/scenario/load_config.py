@@ -15,10 +15,12 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.script import Script
 
-__all__ = ["DEFAULT_BLOCKS", "LoadConfig"]
+__all__ = ["DEFAULT_BLOCKS", "FOUND_IN_TABLES", "LoadConfig"]
 
 DEFAULT_BLOCKS = "the size of the load"
 """The origin of a ``batch.size`` that nobody has chosen."""
+FOUND_IN_TABLES = "the contents of the tables"
+"""The origin of the values that the trait ``find_size`` has returned."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,6 +61,22 @@ class LoadConfig(ConfigWithWorkload):
         """Whether the user or the scenario's properties have set ``batch.size``."""
         return self.origin("batch.size") != DEFAULT_BLOCKS and not set_by_resume(self, "batch.size")
 
+    def default_batch_size(self, numbered: NumberedStep) -> int:
+        """The number of records per batch of a load step, unless the user sets it. All releases must divide a load
+        into the same parts, so a divided load ignores the trait ``batch_sizes``."""
+        from ycsbpy.scenario.blocks import block_size
+
+        declared = {} if self.dividing_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
+        return declared.get(numbered.step.name) or block_size(len(numbered.numbers))
+
+    @property
+    def can_find_size(self) -> bool:
+        """Whether the scenario can read the size of tables that have no manifest."""
+        return self.scenario._traits.find_size is not None  # noqa: SLF001  ours
+
+    def has_found_size(self) -> bool:
+        return any(self.origin(name) == FOUND_IN_TABLES for name in self.settings)
+
     def continues_load(self) -> bool:
         return set_by_resume(self, "insertstart")
 
@@ -67,7 +85,8 @@ class LoadConfig(ConfigWithWorkload):
             return super()._place_in_load(number)
         for step, numbers in self.numbered_steps():
             if number in numbers:
-                return f"record {number - numbers.start:,} of {step.name}"
+                index = number - numbers.start
+                return f"record {index:,} of {step.name}" if index else f"the first missing record of {step.name}"
         return "after_load"
 
     def _end_of_load(self) -> int:

@@ -50,7 +50,7 @@ IDENTITIES = {
         earlier_values=(("auto_inc", "false"), ("index_first", "true"), ("parallel_tables", "false")),
     ),
     "sessions": Identity("afee23d9", ("lifetime", "size")),
-    "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab"),
+    "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab", earlier_values=(("index_first", "true"),)),
     "tpcc": Identity("c3a9e517", ("customers", "items", "warehouses"), checksum_in_0_6="7451d53a"),
 }
 

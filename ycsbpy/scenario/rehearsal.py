@@ -20,6 +20,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
+from ycsbpy.scenario.traits import items_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -111,7 +112,8 @@ class Rehearsal:
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
-            await step.function(db, **parameters)
+            for item in items_of(step, self._scenario, self._config):
+                await step.function(db, *item, **parameters)
 
         (done,) = self.perform(replace(step, function=function), Phase.LOAD, [0])
         return done._replace(number=None)

@@ -46,11 +46,11 @@ def unmeasured_db(
         session.release()
 
 
-async def call_with(db: Db, function: Function) -> Any:
-    """Return the result of ``function(db)``. Raises its exceptions, and those of calls that it has overlooked."""
+async def call_with(db: Db, function: Function, *arguments: object) -> Any:
+    """Return the result of ``function(db, *arguments)``. Raises its exceptions, and those of overlooked calls."""
     with noticing_awaits() as client:
         client.db = db
-        answer = await failing_if_cancelled_inside(function)(db)
+        answer = await failing_if_cancelled_inside(function)(db, *arguments)
     check_calls(db)
     if db._table.has_sessions:  # noqa: SLF001  hidden from users
         db._calls.check_ended()  # noqa: SLF001
@@ -68,10 +68,10 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
     return answer
 
 
-async def call_step(db: Db, step: Step, scenario: Scenario, config: Config) -> Any:
-    """Like ``call_once``, with a given ``db``."""
+async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arguments: object) -> Any:
+    """Like ``call_once``, with a given ``db`` and the positional ``arguments`` after it."""
     try:
-        return await call_with(db, with_parameters(step, scenario, config))
+        return await call_with(db, with_parameters(step, scenario, config), *arguments)
     except (Exception, SystemExit) as error:
         if (failure := database_failure(db)) and not is_mistake(db):
             raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error

@@ -18,9 +18,9 @@ WORKERS = "workers"
 _ABOUT_WORKERS = "How many worker processes run the scenario if --workers is not given: a number or auto."
 
 
-def workers_property(*, is_shipped: bool) -> Property:
-    """Declare the property. Only the shipped models are known to count nothing in a global variable."""
-    return Property(WORKERS, Kind.TEXT, AUTO if is_shipped else "1", _ABOUT_WORKERS, affects_result=False)
+def workers_property(*, is_stateless: bool) -> Property:
+    """Declare the property. Only a stateless scenario is known to count nothing in a global variable."""
+    return Property(WORKERS, Kind.TEXT, AUTO if is_stateless else "1", _ABOUT_WORKERS, affects_result=False)
 
 
 def workers_of(config: Config) -> str | None:

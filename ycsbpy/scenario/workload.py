@@ -16,7 +16,7 @@ from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.fitting_databases import advise_databases
-from ycsbpy.scenario.known_statements import ONLY_COUNTING_ROWS, WITH_KNOWN_STATEMENTS, find_statements
+from ycsbpy.scenario.known_statements import ONLY_COUNTING_ROWS, find_statements
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
 from ycsbpy.scenario.script import Script
@@ -109,6 +109,7 @@ class ScenarioWorkload(StepSource, Workload):
             return
         if "sql" in capabilities_of(driver).scenario_calls:
             self._ycsbpy_sql_scenario = self.scenario.name
+            self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
             if name not in self._lookup_results:
                 self._lookup_results[name] = await call_once(step, self.scenario, self.config, driver, only_reads=True)
@@ -119,7 +120,7 @@ class ScenarioWorkload(StepSource, Workload):
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)
             await self._check_names_of_clients(driver, table.access)
-            if phase != Phase.LOAD and self._identity in WITH_KNOWN_STATEMENTS:
+            if phase != Phase.LOAD and self.tables and self.scenario._traits.stateless:  # noqa: SLF001  ours
                 steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
                 functions = [with_parameters(step, self.scenario, self.config, self._lookup_results) for step in steps]
                 await table.access.prepare(partial(find_statements, functions))

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.long_work import telling_time
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.outage import retry_after_outage
+from ycsbpy.tables.which_life import life_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -28,7 +31,7 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
         if table.is_lost or await _others_are_loading(table, config):
             return
         with telling_time(say, "updating the statistics, which may wait for a lock:", _FIRST_S):
-            await table.catalog.analyze(table.name)
+            await retry_after_outage(partial(life_of(config).analyze, table, say), table, config, say)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
 

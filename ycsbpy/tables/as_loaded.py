@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
-from ycsbpy.tables.description import DELETES, DESCRIPTION, Description, completed, is_explicit
+from ycsbpy.tables.created_note import CreatedNote
+from ycsbpy.tables.description import CREATED, DELETES, DESCRIPTION, Description, completed, is_explicit
 from ycsbpy.tables.extent import end_of_records
 from ycsbpy.tables.insert_position import exist
 from ycsbpy.tables.inserted_records import end_of_inserts
-from ycsbpy.workload.registry import CORE_NAMES, make_workload
+from ycsbpy.tables.which_life import life_of
+from ycsbpy.workload.registry import CORE_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -19,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["as_loaded"]
+__all__ = ["as_loaded", "as_planned"]
 
 _SAMPLE = 16
 
@@ -31,6 +33,8 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
     If go-ycsb drops a table and loads it anew, the old description stays. It is ignored then, because the records with
     the user's keys are there, and the described records are not.
     """
+    if table.description is None:
+        config = await life_of(config).complete_without_manifest(table, config)
     try:
         return await _complete_by_table(driver, table, config)
     except PropertyError:
@@ -42,6 +46,18 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
             raise
     config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
+
+
+def as_planned(table: Table, config: Config) -> Config:
+    """Complete the configuration of ``--resume`` for a load that has stopped before it stored its manifest."""
+    note = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
+    if note is None or not isinstance(config, ConfigWithWorkload):
+        return config
+    known = {"recordcount", *config.table_properties()}  # a database must not set other properties
+    for name, text in note.planned_properties.items():
+        if name in known and not is_explicit(config, name):
+            config = config.with_value(name, text, "the interrupted load")
+    return config
 
 
 async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:

@@ -47,6 +47,10 @@ class CreatedNote:
     checksums: Mapping[str, str] | None = field(default_factory=dict)
     """Of the source code of ``schema`` and of ``after_load``, when these last ran. ``None`` in a note of a release
     before 0.7.0, which may list objects of the user (``released_notes.py``)."""
+    planned_tables: Sequence[str] = ()
+    """The names of ``tables=``, while the schema is creating them."""
+    planned_properties: Mapping[str, str] = field(default_factory=dict)
+    """The sizes and parameters that the user gave to the load, in case it stops before it stores its manifest."""
 
     @property
     def is_ready(self) -> bool:
@@ -68,6 +72,8 @@ class CreatedNote:
                 mistaken=frozenset(map(str, stored.get("mistaken", ()))),
                 checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
                 sent=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
+                planned_tables=tuple(map(str, stored.get("planned_tables", ()))),
+                planned_properties={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return None
@@ -84,6 +90,8 @@ class CreatedNote:
             "sent": None if self.sent is None else sorted(self.sent),
             "mistaken": sorted(self.mistaken),
             "checksums": self.checksums,
+            "planned_tables": self.planned_tables if self.stage is Stage.BEGUN else (),
+            "planned_properties": self.planned_properties,
         }
         return json.dumps(FORMAT.marker | members)
 

@@ -16,7 +16,7 @@ from ycsbpy.tables.load_progress import ProgressKeeper
 from ycsbpy.tables.table import Table
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
@@ -58,6 +58,10 @@ class Life:
         """The properties that the workload sets only for another database. Results leave them out."""
         return ()
 
+    def key_ranges(self) -> Mapping[str, Sequence[int]]:
+        """The tables that a scenario's load can pre-split, with the highest value of each primary key column."""
+        return {}
+
     # -- prepare
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
@@ -67,6 +71,10 @@ class Life:
         keeps_notes = not config.boolean("ignoremanifest")
         name = name or config.text("table")
         return Table(driver, catalog, name, keeps_notes=keeps_notes, is_cached=is_cache(config))
+
+    async def complete_without_manifest(self, table: Table, config: Config) -> Config:
+        """Add the properties that a run can learn from a table without a manifest."""
+        return config
 
     async def check_load(self, job: Work, table: Table) -> None:
         """Raise ``UsageError`` if a load must not write to the data that are there."""
@@ -86,6 +94,14 @@ class Life:
 
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Do what follows the last record of a load, once. Raises ``RunError`` or ``ClusterError``."""
+
+    def can_retry_finish(self) -> bool:
+        """Whether another call of ``finish_load`` would write nothing twice."""
+        return True
+
+    async def analyze(self, table: Table, say: Callable[[str], None]) -> None:
+        """Update the database's statistics after a load."""
+        await table.catalog.analyze(table.name)
 
     async def check_resume(self, table: Table, config: Config) -> None:
         """Raise ``UsageError`` if the stored progress is that of a load with other steps or tables."""

@@ -127,7 +127,8 @@ def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
     with suppress(TypeError, ValueError):  # the note is damaged
         for name, count in steps:
             if number < count:
-                place = f"at record {number:,} of {count:,} of the step {printable(str(name))}"
+                position = f"at record {number:,} of {count:,} of" if number else "in"
+                place = f"{position} the step {printable(str(name))}"
                 break
             number -= count
     return f"the load is unfinished: it has stopped {place}; load --resume continues it"

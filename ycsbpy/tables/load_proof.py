@@ -10,10 +10,11 @@ to send twice (``scenario/repeating.py``).
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import Silent
 from ycsbpy.runner.stop import REFUSED_CALL
 from ycsbpy.tables.load_progress import FORMAT, stored_parts, stored_suspects
@@ -99,6 +100,8 @@ async def _has_tables(table: Table) -> bool:
 async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own: Part, start: int) -> int:
     if not await _has_tables(table):
         return own.first  # the load creates the tables again, and empties the log
+    with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
+        await log.compact()
     await check_log_has_tables(table, config)
     steps = config.numbered_steps()
     if missing := log.missing(range(own.first, min(start, steps[-1].numbers.stop))):

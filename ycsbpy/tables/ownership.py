@@ -125,7 +125,7 @@ class Inventory:
             note = implied_note(description, self.scenario)
         elif note.checksums is None:
             note, disowned = await narrowed(note, self.own, self.scenario)
-        present = await self.own.identities(self.names)
+        present = await self.own.identities(list(dict.fromkeys([*self.names, *note.planned_tables])))
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
             others = await self.own.identities([name for name in note.tables if name not in self.names])
             present |= {name: others[name] for name in await self.own.proven(note.tables, others)}
@@ -210,7 +210,7 @@ class Inventory:
         if other := await self._other_owner(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
-            way = f"delete them with: {printable(await self.own.drop_statement(list(state.present)), 4000)}"
+            way = f"delete them with: {printable(await self.own.drop_statement(list(state.present)), 1 << 20)}"
         return UsageError(f"{await self.why_foreign(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _other_owner(self, state: Ownership) -> str:

@@ -16,8 +16,9 @@ from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.load import ScenarioLoad
-from ycsbpy.scenario.oltp_rules import implied_by_parts
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
+from ycsbpy.scenario.table_size import with_found_size
+from ycsbpy.scenario.traits import advice_on_tables, implied_by_parts, key_ranges
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.tables.created_note import CreatedNote
 from ycsbpy.tables.description import CREATED, DESCRIPTION, DROPPING
@@ -40,12 +41,13 @@ from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
 from ycsbpy.tables.state import Condition, state_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, Intent
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.own_tables import Guard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.load_progress import ProgressKeeper
@@ -61,6 +63,7 @@ _LAST_NOTE_S = 60.0
 
 class ScenarioLife(Life):
     needs_proof = True
+    _after_load_guard: Guard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
@@ -87,6 +90,9 @@ class ScenarioLife(Life):
             return ()
         return unused_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
+    def key_ranges(self) -> Mapping[str, Sequence[int]]:
+        return key_ranges(self._config) if self._workload.needs_load else {}
+
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Where a scenario can have tables, the catalog shows them as one."""
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
@@ -103,10 +109,26 @@ class ScenarioLife(Life):
             table.read_log = own.load_log
         return table
 
+    async def complete_without_manifest(self, table: Table, config: Config) -> Config:
+        if (own := _own_tables(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
+            return config
+        await self._check_table_option(own, table)
+        return await with_found_size(self._config, table.driver)
+
+    async def _check_table_option(self, own: ScenarioTables, table: Table) -> None:
+        """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
+        is_usual = table.name in (self._scenario.properties["table"], *self.tables)
+        if is_usual or not self.tables or not own.own.has_objects or CREATED in table.notes:
+            return
+        if all(map(str.isidentifier, table.name.split(".", 1))) and await own.own.identities([table.name]):
+            reason = f"names only the scenario's metadata, so {table} would not be used"
+            raise UsageError(f"--table {reason}; {advice_on_tables(self._scenario)}")
+
     async def check_load(self, job: Work, table: Table) -> None:
         """``--resume`` sets ``insertstart``, and so does a user who adds records."""
         if (own := _own_tables(table)) is None:
             return
+        await self._check_table_option(own, table)
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
@@ -163,9 +185,21 @@ class ScenarioLife(Life):
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         if not self._config.has_after_load:
             return
-        own = _own_tables(table)
-        async with nullcontext() if own is None else altering(own.inventory, Purpose.AFTER_LOAD, say):
+        if (own := _own_tables(table)) is None:
             await call_after_load(self._config, driver, say)
+            return
+        is_retry = self._after_load_guard is not None
+        async with altering(own.inventory, Purpose.AFTER_LOAD, say, is_retry=is_retry) as self._after_load_guard:
+            await call_after_load(self._config, driver, say)
+
+    def can_retry_finish(self) -> bool:
+        return self._after_load_guard is None or self._after_load_guard.is_repeatable
+
+    async def analyze(self, table: Table, say: Callable[[str], None]) -> None:
+        if (own := _own_tables(table)) is not None and self.tables:
+            await own.own.analyze(self.tables, self._config.integer("threadcount"), say)
+        else:
+            await super().analyze(table, say)
 
     async def check_resume(self, table: Table, config: Config) -> None:
         check_same_steps(table, self._config)
@@ -233,6 +267,8 @@ class ScenarioLife(Life):
                 await note_end_of_run(table)
                 if table.is_lost and DESCRIPTION in table.known:
                     await _note_loss(table)
+                if isinstance(self._workload, ScenarioLoad):
+                    await self._workload.compact_log()
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
         if _own_tables(table) is not None and not is_empty:

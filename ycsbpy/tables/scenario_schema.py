@@ -14,13 +14,14 @@ from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.source_texts import checksum_of, texts_of
 from ycsbpy.tables.created_note import Stage
+from ycsbpy.tables.description import description_of, is_explicit
 from ycsbpy.tables.kept_note import Reason
 from ycsbpy.tables.ownership import guarded
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from ycsbpy.drivers.own_tables import DatabaseObject, Holdings
+    from ycsbpy.drivers.own_tables import DatabaseObject, Guard, Holdings
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.created_note import CreatedNote
     from ycsbpy.tables.kept_note import Kept
@@ -38,7 +39,7 @@ __all__ = [
     "wait_until_created",
 ]
 
-_WAIT_S, _PAUSE_S = 120.0, 0.1
+_WAIT_S, _WAIT_PER_TABLE_S, _PAUSE_S = 120.0, 2.0, 0.1
 """How long a part of a load waits for the first part's schema, and how often it looks."""
 _RESTART_S = 5.0
 _ADVICE_TO_REPLACE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
@@ -76,6 +77,9 @@ async def create_tables(
         return
     if _clears_first(inventory, state):
         note, kept = await tables.dropper.clear(state, say)
+        config = inventory.workload.config
+        given = {name: text for name, text in description_of(config).items() if is_explicit(config, name)}
+        note = replace(note, planned_tables=inventory.names, planned_properties=given)
         await inventory.write(replace(note, stage=Stage.BEGUN))
     else:
         note, kept = await inventory.checked_objects(state)
@@ -94,25 +98,29 @@ async def wait_until_created(inventory: Inventory, say: Say) -> None:
     """Wait until the first part of the load has created the tables. The other parts call this."""
     if not inventory.keeps_notes or not inventory.names:
         return
-    for turn in range(round(_WAIT_S / _PAUSE_S)):
-        state = await inventory.ownership()
-        if state.has_note and state.note.is_ready and not state.foreign and not state.missing:
-            return
+    limit_s = _WAIT_S + _WAIT_PER_TABLE_S * len(inventory.names)
+    for turn in range(round(limit_s / _PAUSE_S)):
+        if (note := await inventory.stored_note()) is not None and note.is_ready:
+            state = await inventory.ownership()
+            if not state.foreign and not state.missing:
+                return
         if turn == round(2 / _PAUSE_S):
             say("waiting for the part of the load that begins with record 0, which creates the tables …")
         await asyncio.sleep(_PAUSE_S)
-    raise ClusterError(f"no part of the load has created its tables within {_WAIT_S:.0f} s; start the first one")
+    raise ClusterError(f"no part of the load has created its tables within {limit_s:.0f} s; start the first one")
 
 
 @asynccontextmanager
-async def altering(inventory: Inventory, purpose: Purpose, say: Say) -> AsyncIterator[None]:
+async def altering(inventory: Inventory, purpose: Purpose, say: Say, *, is_retry: bool = False) -> AsyncIterator[Guard]:
     """Guard ``after_load`` or ``before_run`` in the block. Both may rebuild ``tables=``, or create them anew."""
     state = await inventory.ownership()
     note, kept = await inventory.checked_objects(state)
     if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(note, inventory.workload.config):
         note = replace(note, mistaken=note.mistaken | await _mistaken_by_source(inventory, state, note, kept))
-    async with _GuardedCall(inventory, purpose, replace(state, note=note), kept, say).running():
-        yield
+    async with _GuardedCall(
+        inventory, purpose, replace(state, note=note), kept, say, is_retry=is_retry
+    ).running() as guard:
+        yield guard
 
 
 async def _mistaken_by_source(inventory: Inventory, state: Ownership, note: CreatedNote, kept: Kept) -> set[str]:
@@ -148,7 +156,9 @@ def _checksums(config: LoadConfig) -> dict[str, str]:
 class _GuardedCall:
     """One call of the schema, of ``after_load`` or of ``before_run``."""
 
-    def __init__(self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say) -> None:
+    def __init__(
+        self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say, *, is_retry: bool = False
+    ) -> None:
         self._inventory, self._own, self._before, self._kept = inventory, inventory.own, before, kept
         self._note = note = before.note
         self._planned: Kept = {}
@@ -163,18 +173,18 @@ class _GuardedCall:
             rights.advice = _ADVICE_TO_REPLACE if note.lacks_objects else ""
         if purpose is Purpose.AFTER_LOAD:
             rights.note_sent = lambda: inventory.write(self._with_sent(self._note))
-            if inventory.workload.config.continues_load():
+            if is_retry or inventory.workload.config.continues_load():
                 rights.sent_before = note.sent
         self._guard = self._own.guard(rights)
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator[None]:
+    async def running(self) -> AsyncIterator[Guard]:
         """Call the function in this block. What it has created is noted also if it fails."""
         self._rights.foreign_serials = await self._inventory.foreign_serials(self._before)
         await self._prepare_for_kill()
         try:
             with guarded(self._guard):
-                yield
+                yield self._guard
         except BaseException as error:
             await self._note_failure(error)
             raise

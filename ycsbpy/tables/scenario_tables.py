@@ -45,9 +45,6 @@ class ScenarioTables(Catalog):
         """Whether all of the scenario's tables are empty. False if it names none, because its data are then unknown."""
         return bool(self.names) and await self.own.are_empty(self.names)
 
-    async def analyze(self, table: str) -> None:
-        await self.own.analyze(self.names)
-
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         return await self.dropper.drop(selection)
 

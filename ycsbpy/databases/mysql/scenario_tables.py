@@ -18,6 +18,7 @@ __all__ = ["MysqlTables"]
 
 
 class MysqlTables(SqlTables):
+    stores_in_key_order = True
     _objects_class = MysqlObjects
 
     async def drop_statement(self, names: Sequence[str]) -> str:

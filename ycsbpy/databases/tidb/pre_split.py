@@ -1,12 +1,14 @@
 """Splits YCSB's table in TiDB into Regions and lets PD distribute them, at the same keys as on TiKV.
 
 A table with a NONCLUSTERED primary key has two parts: the index is in the order of the keys, and the rows are in the
-order of a hidden number. Each part gets the wanted number of Regions, and so does each table of the model ``oltp``.
+order of a hidden number. Each part gets the wanted number of Regions, and so does each table in a scenario's trait
+``key_ranges``.
 """
 
 from __future__ import annotations
 
 import asyncio
+import math
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT
@@ -25,7 +27,7 @@ from ycsbpy.workload.boundaries import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.databases.sql.layout import Layout
@@ -41,7 +43,8 @@ _ANSWER_S = 15.0
 """How long TiDB may take for an answer, beyond the time in which it waits for PD."""
 _ROW_IDS = 2**63
 """``SHARD_ROW_ID_BITS`` spreads the hidden numbers over this range."""
-_OLTP_ROW_BYTES = 230
+_ROW_BYTES = 300
+"""A rough size of a scenario's row, for ``--pre-split auto``."""
 
 
 class _Region(NamedTuple):
@@ -55,13 +58,9 @@ def check_pre_split(job: Job) -> None:
     if not intent_of(job, lambda _: None, is_new=False).is_scenario:
         check_load_keys(job.workload)
         return
-    from ycsbpy.scenario.oltp_rules import is_oltp
-
-    if not is_oltp(job.config) or not job.workload.needs_load:
-        raise NotSupportedError(
-            "presplit: splits no table of a scenario in SQL, except those that oltp loads; a schema can SPLIT TABLE"
-        )
-    if job.settings.pre_split * job.config.integer("tables") > MAX_PRE_SPLIT:
+    if not (tables := life_of(job.workload).key_ranges()):
+        raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")
+    if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT:
         raise job.config.error(
             "presplit", f"counts for each table, and all together can have {MAX_PRE_SPLIT:,} Regions"
         )
@@ -75,8 +74,8 @@ def check_server_splits(driver: MysqlDriver) -> None:
 async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
     """Split the table of a load, and return one line about the result, also if it is incomplete: a load works with any
     Regions."""
-    if tables := life_of(job.workload).tables:
-        return await _split_oltp(job, driver, tables)
+    if tables := life_of(job.workload).key_ranges():
+        return await _split_scenario(job, driver, tables)
     layout = await driver.catalog().look_at(job.workload.table)
     if not layout.key.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
@@ -85,24 +84,37 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
     table, splits = driver.dialect.qualified(layout.name), _splits(layout, keys, job.config.integer("recordcount"))
     if len(splits) > 1 and not _spreads_rows(layout):
         warn(f"with {NONCLUSTERED} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time")
-    return await _split(driver, [table], splits, planned=len(splits) * len(keys) + 1)
+    return await _split(driver, {table: splits}, planned=len(splits) * len(keys) + 1)
 
 
-async def _split_oltp(job: Job, driver: MysqlDriver, tables: Sequence[str]) -> str:
-    """Split each table evenly by its ids, which go from 1 to ``recordcount``."""
-    rows, wanted = job.config.integer("recordcount"), job.settings.pre_split
-    if not wanted:
-        wanted = min(regions_for_size(rows * _OLTP_ROW_BYTES, await _stores(driver)), MAX_PRE_SPLIT // len(tables))
-    parts = min(wanted, rows)
-    ids = ", ".join(f"({part * rows // parts + 1})" for part in range(1, parts))
-    return await _split(driver, tables, [f"BY {ids}"] if ids else [], planned=parts * len(tables))
+async def _split_scenario(job: Job, driver: MysqlDriver, key_ranges: Mapping[str, Sequence[int]]) -> str:
+    """Split each table evenly by its primary key."""
+    splits, planned, stores = {}, 0, await _stores(driver)
+    for table, limits in key_ranges.items():
+        keys = math.prod(limits)
+        suggested = min(regions_for_size(keys * _ROW_BYTES, stores), MAX_PRE_SPLIT // len(key_ranges))
+        parts = min(job.settings.pre_split or suggested, keys)
+        points = ", ".join(_key_at(part * keys // parts, limits) for part in range(1, parts))
+        splits[table] = [f"BY {points}"] if points else []
+        planned += parts
+    return await _split(driver, splits, planned)
 
 
-async def _split(driver: MysqlDriver, tables: Sequence[str], splits: Sequence[str], planned: int) -> str:
-    """Apply the ``splits`` to each table. TiDB waits only for the last table, so PD distributes all at once."""
+def _key_at(index: int, limits: Sequence[int]) -> str:
+    """Return the key with this index in key order, as SQL. Each column goes from 1 to its limit."""
+    values: list[str] = []
+    for limit in reversed(limits):
+        index, value = divmod(index, limit)
+        values.insert(0, str(value + 1))
+    return f"({', '.join(values)})"
+
+
+async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str]], planned: int) -> str:
+    """Apply the splits to their tables. TiDB waits only for the last table, so PD distributes all at once."""
+    tables, statements = list(splits_by_table), []
     what = "the table" if len(tables) == 1 else f"the {len(tables)} tables"
-    seconds, statements = SCATTER_S // max(1, len(splits)), []
-    for table in tables:
+    for table, splits in splits_by_table.items():
+        seconds = SCATTER_S // max(1, len(splits))
         waits = int(table == tables[-1])
         statements += [f"SET tidb_wait_split_region_finish = {waits}, tidb_wait_split_region_timeout = {seconds:.0f}"]
         statements += [f"SPLIT TABLE {table} {split}" for split in splits]

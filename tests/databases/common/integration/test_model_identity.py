@@ -5,6 +5,7 @@ import functools
 import hashlib
 import inspect
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -28,6 +29,11 @@ SELECT indexdef FROM pg_indexes WHERE tablename LIKE '{0}\\_%'"""
 OTHER_LOAD = 'economy.parameter("balance", 999)'
 
 
+def as_recorded(statement):
+    """The inserts of tpcc were recorded without their column lists, which have the order of its tables."""
+    return re.sub(r"^(INSERT INTO tpcc_\w+) \(.*?\)", r"\1", " ".join(statement.split()))
+
+
 class RecordingDb:
     """Passes calls on, and notes each with its answer. The answers show what the load has written."""
 
@@ -47,7 +53,7 @@ class RecordingDb:
 
     async def _call(self, name, *arguments, **options):
         arguments = [list(each) if inspect.isgenerator(each) else each for each in arguments]
-        call = [name, options, " ".join(arguments[0].split()) if name == "sql" else arguments[:1], arguments[1:]]
+        call = [name, options, as_recorded(arguments[0]) if name == "sql" else arguments[:1], arguments[1:]]
         self._calls.append(call)
         answer = await getattr(self._db, name)(*arguments, **options)
         if arguments[:1] != ["EVAL"]:  # that of a rate limiter depends on the time
@@ -58,6 +64,7 @@ class RecordingDb:
 def recording_scenario(path, calls):
     """A copy of a model whose clock stands still, and whose operations note their calls."""
     scenario = Script.read(path).run()
+    scenario._traits = replace(scenario._traits, stateless=False)
 
     def recording(step):
         @functools.wraps(step.function)
@@ -79,10 +86,10 @@ def digest_of_work(server, path, sizes):
     if server is MEMORY:
         driver = ycsbpy.MemoryDriver()
         ycsbpy.load(scenario, driver=driver, properties=sizes, seed=1)
-        summary = ycsbpy.run(scenario, driver=driver, properties=sizes, seed=2, operationcount=100)
+        summary = ycsbpy.run(scenario, driver=driver, properties=sizes, seed=2, valueseed=0, operationcount=100)
     else:
         load(server, scenario, seed=1, dropdata=True, **sizes)
-        summary = run(server, scenario, seed=2, operationcount=100, **sizes)
+        summary = run(server, scenario, seed=2, valueseed=0, operationcount=100, **sizes)
         if server.database == "pg":
             calls.append(sorted(server.sql(SCHEMA.format(scenario.name)).splitlines()))
         ycsbpy.drop(scenario, database=server.database, properties=server.properties)

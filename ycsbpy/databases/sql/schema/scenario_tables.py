@@ -1,25 +1,23 @@
-"""The tables and views that a scenario creates on an SQL server, and the log of its load.
-
-``objects.py`` finds and drops them. The log is a set of rows in the table of notes: the name of a row is the first
-record of a block, and its note is the block's end.
-"""
+"""The tables and views that a scenario creates on an SQL server. ``objects.py`` finds and drops them."""
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
 from __future__ import annotations
 
-import hashlib
 import re
 from abc import abstractmethod
+from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_table import KeyTable
 from ycsbpy.databases.sql.schema.actions import Action, Verb, family_of
+from ycsbpy.databases.sql.schema.batch_log import BatchLog
 from ycsbpy.databases.sql.schema.definitions import find_definitions
 from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, drop_text, in_groups
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
-from ycsbpy.drivers.own_tables import LoadLog, OwnTables
+from ycsbpy.drivers.own_tables import OwnTables
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.long_work import run_concurrently
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -29,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.objects import Objects
     from ycsbpy.databases.sql.sessions import SqlSession
-    from ycsbpy.drivers.own_tables import DatabaseObject, Definitions, Guard, Rights
+    from ycsbpy.drivers.own_tables import DatabaseObject, Definitions, Guard, LoadLog, Rights
     from ycsbpy.drivers.sessions import Sessions
 
 __all__ = ["SqlTables", "ask_as_client"]
@@ -139,10 +137,11 @@ class SqlTables(OwnTables):
     async def drop_statement(self, names: Sequence[str]) -> str:
         return "; ".join(map(drop_text, in_groups((await self._objects.tables(names)).values())))
 
-    async def analyze(self, names: Sequence[str]) -> None:
-        for table in (await self._objects.tables(names)).values():
-            if table.kind == "table":
-                await self._catalog.command_on_whole(f"{self._dialect.analyze} {table.reference}")
+    async def analyze(self, names: Sequence[str], clients: int, say: Callable[[str], None]) -> None:
+        tables = [table for table in (await self._objects.tables(names)).values() if table.kind == "table"]
+        statements = [f"{self._dialect.analyze} {table.reference}" for table in tables]
+        calls = [partial(self._catalog.command_on_whole, statement) for statement in statements]
+        await run_concurrently(calls, clients, say, "updating the statistics")
 
     async def create_key_table(self, table: str) -> None:
         await KeyTable(self._dialect, self._catalog, table).create()
@@ -156,36 +155,13 @@ class SqlTables(OwnTables):
         await self._catalog.look_at(table)
 
     async def load_log(self, table: str) -> LoadLog:
-        notes, about = await self._place_of_log(table)
-        rows = await self._rows(f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)}", about)
-        blocks = [range(first, end) for first, end in sorted((int(name), int(note)) for name, note in rows)]
-        loaded: list[range] = []
-        for block in filter(None, blocks):
-            if loaded and block.start <= loaded[-1].stop:
-                loaded[-1] = range(loaded[-1].start, max(block.stop, loaded[-1].stop))
-            else:
-                loaded.append(block)
-        insert = f"INSERT INTO {notes} (about, name, note) VALUES ($1, $2, $3)"
-        update = f"UPDATE {notes} SET note = $3 WHERE about = $1 AND name = $2"
-        return LoadLog(
-            loaded,
-            is_torn=not all(blocks),
-            begin_entry=lambda first: (insert, (about, str(first), str(first))),
-            finish_entry=lambda block: (update, (about, str(block.start), str(block.stop))),
-        )
+        return await (await BatchLog.of(self._dialect, self._catalog, table)).read()
 
     async def repeatable_calls(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:
-        notes, about = await self._place_of_log(table)
-        if await self._rows(f"SELECT 1 FROM {notes} WHERE about = '{about}' LIMIT 1"):
-            await self._catalog.command_on_whole(f"DELETE FROM {notes} WHERE about = '{about}'")
-
-    async def _place_of_log(self, table: str) -> tuple[str, str]:
-        """The table with the notes, and a name in it that has only letters, digits and blanks."""
-        notes, about = await self._catalog.place_of_notes(table)
-        return notes, f"blocks of {hashlib.sha256(about.encode()).hexdigest()[:32]}"
+        await (await BatchLog.of(self._dialect, self._catalog, table)).clear()
 
 
 async def ask_as_client(clients: Sessions, sql: str, *values: object) -> Rows:

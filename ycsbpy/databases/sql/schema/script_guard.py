@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+from collections import defaultdict
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.script_reader import Statement
     from ycsbpy.databases.sql.statements.scripts import Step
     from ycsbpy.drivers.own_tables import DatabaseObject, Rights
+    from ycsbpy.drivers.sessions import Sessions
 
 __all__ = ["ScriptGuard"]
 
@@ -34,6 +36,7 @@ _ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
 """After these, nothing is left of what the object held."""
 _WITH_TABLES = frozenset({"database", "schema", "owned"})
 """To drop one of these drops tables too."""
+_REPEATABLE_VERBS = frozenset({"create", "alter", "select", "set", "analyze", "vacuum"})
 _NOT_OURS = "which exists and is not proven to be this scenario's"
 
 
@@ -41,13 +44,16 @@ class ScriptGuard(Guard):
     """The guard of one function on an SQL server. ``ScriptSession`` asks it about each text."""
 
     may_be_at_work = False
+    is_repeatable = True
     _state: SessionState
     _ledger: Ledger
 
     def __init__(self, rights: Rights, objects: Objects) -> None:
         super().__init__(rights)
-        self.turn = asyncio.Lock()
-        """Keeps the texts in the order of their calls, while one of them is checked."""
+        self.turns: defaultdict[Sessions, asyncio.Lock] = defaultdict(asyncio.Lock)
+        """Keeps the texts of each ``db`` in the order of their calls, while one of them is checked."""
+        self._lock = asyncio.Lock()
+        """Protects the ledger and the metadata, because ``after_load`` may run for several tables at once."""
         self._objects = objects
         self._is_mysql = objects.dialect.syntax.is_mysql
         self._single_reader: ScriptReader | None = None
@@ -62,6 +68,10 @@ class ScriptGuard(Guard):
 
     async def allowed(self, steps: Sequence[Step], *, is_script: bool) -> list[Statement]:
         """The statements of a text that are to be sent. Raises ``ScriptRefusedError`` if none may be sent."""
+        async with self._lock:
+            return await self._allowed(steps, is_script=is_script)
+
+    async def _allowed(self, steps: Sequence[Step], *, is_script: bool) -> list[Statement]:
         syntax, purpose = self._objects.dialect.syntax, self.rights.purpose
         if self._single_reader is None:
             await self._open_ledger()
@@ -295,12 +305,14 @@ class ScriptGuard(Guard):
     async def sending(self, statement: Statement) -> None:
         """Call this before a statement is sent. The server may finish it although the command is killed."""
         self._has_run_code |= statement.runs_code
+        self.is_repeatable &= statement.verb in _REPEATABLE_VERBS and not statement.runs_code
         if self.rights.note_sent is None or statement.verb not in ("create", "alter"):
             return
         tables = [each for each in mentions_of(statement, CREATING) if each.action.family == "table"]
         if not any(map(self._ledger.names_users_object, tables)):  # a continued load would take it for its own work
             self.rights.sent.add(_checksum(statement))
-            await self.rights.note_sent()
+            async with self._lock:
+                await self.rights.note_sent()
 
     def succeeded(self, statement: Statement) -> None:
         self._ledger.record(mentions_of(statement), is_certain=not statement.runs_code)

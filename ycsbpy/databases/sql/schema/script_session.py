@@ -75,7 +75,7 @@ class ScriptSession(SqlSession):
         """Returns the rows of the last statement."""
         session, rows = SqlSession(self.sessions), Rows()
         try:
-            async with guard.turn:
+            async with guard.turns[self.sessions]:
                 for statement in await guard.allowed(self._for_pooler(steps), is_script=True):
                     rows = await self._send_step(session, statement, guard)
             if session._channel is not None and session._channel.is_in_transaction:
@@ -130,7 +130,7 @@ async def _send_one(session: SqlSession, text: str, values: Sequence[object]) ->
     if not isinstance(text, str):
         return cast("Rows", await send())  # which says what is wrong
     guard = _guard()
-    async with guard.turn:
+    async with guard.turns[session.sessions]:
         statements = await guard.allowed([Step(text, 1)], is_script=False)
         return await _send(session, statements[0], send, guard, is_script=False) if statements else Rows()
 

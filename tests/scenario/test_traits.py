@@ -1,0 +1,66 @@
+"""A renamed copy of a built-in scenario behaves like the original, because the file declares its traits."""
+
+import asyncio
+
+import pytest
+
+import ycsbpy
+from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.databases.tidb.pre_split import _key_at
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.long_work import run_concurrently
+from ycsbpy.scenario.config import configured
+from ycsbpy.tables.which_life import life_of
+
+
+@pytest.mark.parametrize(
+    ("model", "command", "properties"),
+    [
+        ("oltp", "load", "tables=1024"),
+        ("oltp", "load", "shard=0/2 rand_type=pareto"),
+        ("oltp", "load", "index_first=true"),
+        ("oltp", "run", "table_prefix=sbtest test=oltp_point_select skip_trx=on"),
+        ("tpcb", "load", "insertstart=5"),
+        ("tpcb", "run", "prepared_by=pgbench"),
+        ("tpcc", "load", "warehouses=1000"),
+        ("tpcc", "run", "prepared_by=go-tpc"),
+    ],
+)
+def test_a_copy_is_planned_like_the_original(tmp_path, model, command, properties):
+    copy = tmp_path / "mine.py"
+    copy.write_text(shipped_models()[model].read_text().replace(f'"{model}"', '"mine"'))
+
+    def plan(name):
+        config = configured([name], properties.split()).for_command(command)
+        settings = config.everything() | dict.fromkeys(["table", "workload", "scenario.checksum"])
+        return settings, config.warnings, config.has_order, life_of(config).tables, life_of(config).key_ranges()
+
+    assert plan(str(copy)) == plan(model)
+
+
+@pytest.mark.parametrize(
+    "traits", [{"tpmc": "buy"}, {"external": ["tool"]}, {"batch_sizes": {"add": 5}}, {"key_ranges": {"item": [5]}}]
+)
+def test_a_wrong_trait_is_refused(traits):
+    with pytest.raises(UsageError):
+        ycsbpy.Scenario("shop").traits(**traits)
+
+
+def test_split_points_follow_the_key_order():
+    assert [_key_at(index, [2, 3]) for index in (0, 2, 3, 5)] == ["(1, 1)", "(1, 3)", "(2, 1)", "(2, 3)"]
+
+
+def test_a_failed_index_lets_the_running_ones_finish_and_starts_no_other():
+    failed, finished = asyncio.Event(), []
+
+    async def build():
+        await failed.wait()
+        finished.append(True)
+
+    async def fail():
+        failed.set()
+        raise UsageError("no")
+
+    with pytest.raises(UsageError):
+        asyncio.run(run_concurrently([build, build, fail, build], 3, print, "indexes"))
+    assert len(finished) == 2

@@ -1,0 +1,132 @@
+"""Stores the batch log of a scenario's load, as rows in the metadata table.
+
+A row is a range of committed records: its name is the first record, and its text is the end of the range. The
+transaction of each batch adds one row, and ``compact`` merges adjacent rows, so the log does not grow with the data.
+"""
+# ruff: noqa: S608  the dialect quotes all names, and the values are numbers or parameters
+
+from __future__ import annotations
+
+import hashlib
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.databases.sql.dialect import NO_TABLE
+from ycsbpy.drivers.own_tables import LoadLog
+from ycsbpy.ops import Result
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterable, Sequence
+
+    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
+
+__all__ = ["BatchLog"]
+
+_PAGE_ROWS = 2000
+_MIN_SAVED_ROWS = 64
+"""A page is rewritten only if that removes at least this many rows."""
+_SNAPSHOT = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
+
+
+class BatchLog(NamedTuple):
+    """The rows of ``metadata_table`` whose column ``about`` has this ``key``."""
+
+    dialect: Dialect
+    catalog: SqlCatalog
+    metadata_table: str
+    key: str
+
+    @classmethod
+    async def of(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> BatchLog:
+        metadata_table, name = await catalog.place_of_notes(table)
+        return cls(dialect, catalog, metadata_table, f"blocks of {hashlib.sha256(name.encode()).hexdigest()[:32]}")
+
+    async def read(self) -> LoadLog:
+        entries = await self._read_page()
+        if len(entries) == _PAGE_ROWS:
+            entries = await self.catalog.work_on_whole(self._read_all_pages)
+        insert = f"INSERT INTO {self.metadata_table} (about, name, note) VALUES ($1, $2, $3)"
+        update = f"UPDATE {self.metadata_table} SET note = $3 WHERE about = $1 AND name = $2"
+        return LoadLog(
+            _merged(entries),
+            is_torn=not all(entries),
+            begin_entry=lambda first: (insert, (self.key, str(first), str(first))),
+            finish_entry=lambda batch: (update, (self.key, str(batch.start), str(batch.stop))),
+            read_again=self.read,
+            compact=self.compact,
+        )
+
+    async def compact(self) -> None:
+        """Merge adjacent rows. Other processes may read, extend or compact the log at the same time."""
+        after = ""
+        while True:
+            page = await self._read_page(after)
+            entries = list(filter(None, page))
+            if len(entries) - len(_merged(entries)) >= _MIN_SAVED_ROWS:
+                await self.catalog.work_on_whole(partial(self._merge_rows, entries))
+            if len(page) < _PAGE_ROWS:
+                return
+            after = str(page[-1].start)
+
+    async def clear(self) -> None:
+        if await self._read_page():
+            await self.catalog.command_on_whole(f"DELETE FROM {self.metadata_table} WHERE about = '{self.key}'")
+
+    async def _read_page(self, after: str = "") -> list[range]:
+        page = await self.catalog.ask(partial(self._query_page, after=after), NO_TABLE)
+        return [] if isinstance(page, Result) else page
+
+    async def _query_page(self, connection: SqlConnection, after: str) -> list[range]:
+        where = f"about = {self.dialect.mark(1)} AND name > {self.dialect.mark(2)}"
+        sql = f"SELECT name, note FROM {self.metadata_table} WHERE {where} ORDER BY name LIMIT {_PAGE_ROWS}"
+        return [range(int(first), int(end)) for first, end in await connection.rows(sql, [self.key, after])]
+
+    async def _read_all_pages(self, connection: SqlConnection) -> list[range]:
+        """Read a long log in constant memory. Without a snapshot, a compaction could move rows to an earlier page."""
+        ranges, unfinished, after = list[range](), list[range](), ""
+        async with self._transaction(connection):
+            while page := await self._query_page(connection, after):
+                ranges, after = _merged([*ranges, *page]), str(page[-1].start)
+                unfinished = unfinished or [entry for entry in page if not entry]
+        return ranges + unfinished
+
+    async def _merge_rows(self, entries: Sequence[range], connection: SqlConnection) -> None:
+        """Replace rows by their union, unless another process has merged one of them, or a failover has lost one."""
+        names = [str(entry.start) for entry in entries]
+        names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
+        chosen = f"FROM {self.metadata_table} WHERE about = '{self.key}' AND name IN ({self.dialect.marks(_PAGE_ROWS)})"
+        rows = ", ".join(f"('{self.key}', '{entry.start}', '{entry.stop}')" for entry in _merged(entries))
+        async with self._transaction(connection):
+            locked = await connection.rows(f"SELECT name, note {chosen} FOR UPDATE", names)
+            if {range(int(first), int(end)) for first, end in locked} == set(entries):
+                await connection.change(f"DELETE {chosen}", names)
+                await connection.command(f"INSERT INTO {self.metadata_table} (about, name, note) VALUES {rows}")
+
+    @asynccontextmanager
+    async def _transaction(self, connection: SqlConnection) -> AsyncIterator[None]:
+        """Run the block in one snapshot. After an error, closing the connection rolls the transaction back."""
+        try:
+            if self.dialect.syntax.is_mysql:
+                await connection.command(_SNAPSHOT)
+                await connection.begin()
+            else:
+                await connection.begin()
+                await connection.command(_SNAPSHOT)
+            yield
+            await connection.end("COMMIT")
+        except BaseException:
+            connection.abort()
+            raise
+
+
+def _merged(entries: Iterable[range]) -> list[range]:
+    """Return the union of the entries, as sorted ranges that do not touch."""
+    ranges: list[range] = []
+    for entry in sorted(filter(None, entries), key=lambda entry: entry.start):
+        if ranges and entry.start <= ranges[-1].stop:
+            ranges[-1] = range(ranges[-1].start, max(entry.stop, ranges[-1].stop))
+        else:
+            ranges.append(entry)
+    return ranges

@@ -1,0 +1,42 @@
+"""Finds the size of tables that have no manifest, such as those of another tool or those from a backup."""
+# ruff: noqa: SLF001  these parts of Scenario are hidden from users
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import shown
+from ycsbpy.errors import RunError
+from ycsbpy.scenario.load_config import FOUND_IN_TABLES
+from ycsbpy.scenario.traits import external_parameter
+from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.scenario.load_config import LoadConfig
+
+__all__ = ["with_found_size"]
+
+
+async def with_found_size(config: LoadConfig, driver: DriverBase) -> Config:
+    """Call the trait ``find_size``, and set each value that the user has not set. Raises ``RunError`` or
+    ``ClusterError`` if another tool's tables cannot be read."""
+    scenario = config.scenario
+    step = scenario._traits.find_size
+    if step is None or config.has_found_size():
+        return config
+    given = {name for name in config.settings if config.was_set(name) and not config.is_example(name)}
+    try:
+        with unmeasured_db(scenario, config, driver, only_reads=True) as db:
+            found = await call_step(db, step, scenario, config, given)
+    except RunError:
+        if external_parameter(scenario, config):
+            raise
+        return config  # the command itself reports that the scenario's tables are missing
+    values = {name: shown(value) for name, value in found.items() if name not in given}
+    completed: Config = config
+    for name, text in values.items():
+        completed = completed.with_value(name, text, FOUND_IN_TABLES)
+    used = ", ".join(f"{name}={text}" for name, text in values.items())
+    return completed.with_warning(f"using {used}, as found in the tables") if values else config

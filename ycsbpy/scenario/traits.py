@@ -1,0 +1,103 @@
+"""The traits that a scenario declares with ``Scenario.traits``, and their effects on its configuration."""
+# ruff: noqa: SLF001  these parts of Scenario are hidden from users
+
+from __future__ import annotations
+
+from copy import copy
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, cast
+
+from ycsbpy.config.values import printable, shown
+from ycsbpy.errors import UsageError
+from ycsbpy.scenario.steps import call_plain, table_names
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ycsbpy.config import Command, Config
+    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.load_config import LoadConfig
+
+__all__ = [
+    "advice_on_tables",
+    "external_parameter",
+    "for_partial_load",
+    "implied_by_parts",
+    "items_of",
+    "key_ranges",
+    "validation_warnings",
+    "without_unused_steps",
+]
+
+_IN_PARTS = "a load in parts"
+
+
+def external_parameter(scenario: Scenario, config: Config) -> str:
+    """Return the parameter with which the user has chosen another tool's tables; empty for the scenario's own."""
+    return next((name for name in scenario._traits.external if not config.is_default(name)), "")
+
+
+def advice_on_tables(scenario: Scenario) -> str:
+    """Say how the user can choose other tables for a scenario with ``tables=``."""
+    parameters = (scenario.parameters[name] for name in scenario._traits.external)
+    flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
+    return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
+
+
+def items_of(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
+    """Return the arguments after ``db`` for each call of an ``after_load`` function."""
+    if step._for_each is None:
+        return [()]
+    return [(item,) for item in cast("Iterable[object]", call_plain(step._for_each, scenario, config))]
+
+
+def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
+    """Call the trait ``key_ranges``. Raises ``UsageError`` if its result names a table that is not the scenario's."""
+    scenario = config.scenario
+    if (step := scenario._traits.key_ranges) is None:
+        return {}
+    ranges = cast("Mapping[str, Sequence[int]]", call_plain(step, scenario, config))
+    if unknown := sorted(ranges.keys() - table_names(scenario, config)):
+        raise UsageError(f"key_ranges: {printable(unknown[0])} is not in tables=")
+    return ranges
+
+
+def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
+    """Remove the load if the tables are another tool's, and each ``after_load`` function that has nothing to do."""
+    if external_parameter(scenario, config):
+        scenario = copy(scenario)
+        scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
+    needed = {name: step for name, step in scenario._after_load_steps.items() if items_of(step, scenario, config)}
+    if len(needed) < len(scenario._after_load_steps):
+        scenario = copy(scenario)
+        scenario._after_load_steps = needed
+    return scenario
+
+
+def for_partial_load(config: LoadConfig) -> Config:
+    """Apply the trait ``partial_load`` if the user has divided a load whose parts would have to wait for each other."""
+    if not config.dividing_property() or not config.has_order or config.continues_load():
+        return config
+    declared = config.scenario._traits.partial_load
+    values = {name: shown(value) for name, value in declared.items() if not config.was_set(name)}
+    adapted: Config = config
+    for name, text in values.items():
+        adapted = adapted.with_value(name, text, _IN_PARTS)
+    used = ", ".join(f"{name}={text}" for name, text in values.items())
+    return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
+
+
+def implied_by_parts(config: Config) -> list[str]:
+    """Return the parameters that ``for_partial_load`` has set. They need not match those of an existing table, because
+    their values work with every completely loaded table."""
+    return [name for name in config.settings if config.origin(name) == _IN_PARTS]
+
+
+def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
+    """Call the trait ``validate``, which may raise ``UsageError``, and return its warnings."""
+    scenario = config.scenario
+    if (step := scenario._traits.validate) is None:
+        return []
+    step = replace(step, function=partial(step.function, command), arguments=step.arguments[1:])
+    return [printable(text, 400) for text in cast("Sequence[str] | None", call_plain(step, scenario, config)) or ()]
