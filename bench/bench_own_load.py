@@ -1,28 +1,30 @@
 """Compares the loads of built-in scenarios with those of the original tools, and checks the memory of a load.
 
-    python bench/bench_own_load.py                     # about 5 minutes
+    python bench/bench_own_load.py                     # about 10 minutes
     python bench/bench_own_load.py --only oltp --rounds 1
 
+- ``oltp`` alternates with ``sysbench prepare``, and ``tpcc`` with ``go-tpc prepare``, on MariaDB. Each pair runs
+  directly, and through a proxy with round trips of 10 ms. All tools have 4 clients.
 - ``tpcb`` alternates with ``pgbench -i`` on PostgreSQL.
-- ``oltp`` alternates with ``sysbench prepare`` on a TiDB with unistore, whose program ``YCSBPY_TIDB_SERVER`` names.
-  Both load 4 tables with 4 clients. ycsbpy analyzes its tables and sysbench does not, so a further row adds
-  ``ANALYZE TABLE`` to sysbench's load. The limit applies to sysbench alone.
+- ``resume`` is the client's peak memory when it resumes ``tpcc`` with 10 and with 10,000 warehouses. The rows are not
+  loaded. The batch log is padded to 90 % of the stock, with one entry for each batch as version 0.7.0 wrote it.
 - ``memory`` is the peak of the client and of PostgreSQL's largest connection, without shared memory, at two sizes.
   The scenario for that is this file: its records alternate between two tables, and have NULLs.
 
 The times are those of whole commands, and each load begins in an empty database. The table is like that of
-``bench_own_sql.py``. The exit code is 1 if a time has regressed, or if the memory grows by more than a tenth.
+``bench_own_sql.py``. The exit code is 1 if a figure is above its limit, or if the memory grows with the size.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
+import copy
 import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import psutil
 
@@ -33,9 +35,28 @@ if TYPE_CHECKING:
     from servers import Server
 
 MEMORY_LIMIT = 1.1
-TPCB_LIMIT, OLTP_LIMIT = 2.9, 2.0
-"""Of ycsbpy's time divided by the original's."""
-CLIENTS = TABLES = 4
+RESUME_LIMIT_MIB = 20
+CLIENTS, OLTP_TABLES = 4, 8
+
+
+class Load(NamedTuple):
+    """The limits are for ycsbpy's figure divided by the original's."""
+
+    model: str
+    database: str
+    rows: int
+    round_trip_s: float
+    time_limit: float
+    cpu_limit: float
+
+
+LOADS = (
+    Load("oltp", "mariadb", 1_000_000, 0.0, 1.5, 2.4),
+    Load("oltp", "mariadb", 1_000_000, 0.01, 1.5, 2.4),
+    Load("tpcc", "mariadb", 2_000_000, 0.0, 1.4, 1.6),
+    Load("tpcc", "mariadb", 2_000_000, 0.01, 1.4, 1.6),
+    Load("tpcb", "postgresql", 5_000_000, 0.0, 1.5, 4.8),
+)
 
 shop = ycsbpy.Scenario("shop", tables=["shop_order", "shop_line"])
 
@@ -85,65 +106,80 @@ def peak_memory(command: list[str], server: Server) -> tuple[float, float]:
 # The functions below import their neighbours late, because ycsbpy also runs this file as a scenario.
 
 
-def load_command(server: Server, words: str, records: int) -> list[str]:
+def load_command(server: Server, words: str, **properties: object) -> list[str]:
     from serverkit import arguments
 
-    properties = {"recordcount": records, "threadcount": CLIENTS}
-    return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load {words}", properties)]
+    return [sys.executable, "-m", "ycsbpy", *arguments(server, f"load --threads {CLIENTS} {words}", properties)]
 
 
-def show_loads(title: str, turns: list[tuple[Usage, Usage]], limit: float) -> bool:
-    """Print the rows for ycsbpy's and the original's loads, and return whether the time is within the limit."""
+def commands(load: Load, server: Server) -> tuple[list[str], list[str]]:
+    """ycsbpy's command and the original's."""
+    from bench_own_sql import ROWS_OF_WAREHOUSE, go_tpc, pgbench, sysbench
+
+    if load.model == "tpcb":
+        return load_command(server, "-P tpcb", recordcount=load.rows), pgbench(server, load.rows).load
+    if load.model == "tpcc":
+        ours = load_command(server, "-P tpcc", warehouses=load.rows // ROWS_OF_WAREHOUSE)
+        return ours, ["env", f"GOMAXPROCS={psutil.cpu_count()}", *go_tpc(server, load.rows).load]
+    rows = load.rows // OLTP_TABLES
+    theirs = [*sysbench(server, rows).load, f"--tables={OLTP_TABLES}", f"--threads={CLIENTS}"]
+    return load_command(server, "-P oltp", tables=OLTP_TABLES, recordcount=rows), theirs
+
+
+def compare(load: Load, rounds: int) -> bool:
+    """Print the rows of one load, and return whether it is within its limits."""
     from bench_own_sql import show
-
-    is_within = show(f"{title}, s", [(our.seconds, their.seconds) for our, their in turns], limit)
-    show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns])
-    show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns])
-    return is_within
-
-
-def compare_tpcb(rows: int, rounds: int) -> bool:
-    from bench_own_sql import pgbench
     from contestants import usage
     from database_tools import DATABASES
+    from delay_proxy import delayed_port
 
-    kind = DATABASES["postgresql"]
-    with kind.kind() as server:
-        meter = kind(server)
+    kind = DATABASES[load.database]
+    with kind.kind() as server, delayed_port(server.port, load.round_trip_s) as port:
+        meter, proxied = kind(server), copy.copy(server)
+        proxied.port = port
 
         def measure(command: list[str]) -> Usage:
-            meter.server.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public; CHECKPOINT")
+            if server.database == "pg":
+                meter.server.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public; CHECKPOINT")
+            else:
+                meter.server.sql("DROP DATABASE test; CREATE DATABASE test")
             return usage(command, meter)
 
-        ours, theirs = load_command(server, "-P tpcb", rows), pgbench(server, rows).load
+        ours, theirs = commands(load, proxied)
         turns = [(measure(ours), measure(theirs)) for _ in range(rounds)]
-    return show_loads("tpcb against pgbench -i", turns, TPCB_LIMIT)
+    title = f"{load.model}, {load.round_trip_s * 1000:g} ms added per round trip, s"
+    is_quick = show(title, [(our.seconds, their.seconds) for our, their in turns], load.time_limit)
+    is_cheap = show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns], load.cpu_limit)
+    show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns])
+    return is_quick and is_cheap
 
 
-def compare_oltp(rows: int, rounds: int) -> bool:
-    """Each load gets a new server, because unistore slows down with the data of earlier loads."""
-    from bench_own_sql import show, sysbench
-    from contestants import usage
-    from database_tools import Database
-    from tidb_cluster import SingleTiDB
+def resume_memory(warehouses: int) -> float:
+    """The client's peak memory in MiB, until the resumed load reports its first interval."""
+    from servers import PostgreSQL
 
-    if reason := SingleTiDB.missing():
-        print(f"oltp is not measured: {reason}", file=sys.stderr)
-        return False
-    turns, with_analyze = [], []
-    for _ in range(rounds):
-        with SingleTiDB() as server:
-            ours = usage(load_command(server, f"-P oltp -p tables={TABLES}", rows // TABLES), Database(server))
-        with SingleTiDB() as server:
-            command = [*sysbench(server, rows // TABLES).load, f"--tables={TABLES}", f"--threads={CLIENTS}"]
-            theirs = usage(command, Database(server))
-            began = time.monotonic()
-            server.sql("; ".join(f"ANALYZE TABLE sbtest{number + 1}" for number in range(TABLES)))
-            with_analyze.append((ours.seconds, theirs.seconds + time.monotonic() - began))
-        turns.append((ours, theirs))
-    is_within = show_loads("oltp against sysbench on TiDB", turns, OLTP_LIMIT)
-    show("oltp against sysbench and ANALYZE TABLE, s", with_analyze)
-    return is_within
+    def peak_until(words: str, marker: str) -> float:
+        command = load_command(server, f"-P tpcc --workers 1 --interval 0.1 --target 200000 {words}")
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as client:
+            assert client.stdout is not None
+            if not any(marker in line for line in client.stdout):
+                sys.exit(f"this has failed: {' '.join(command)}")
+            status = Path(f"/proc/{client.pid}/status").read_text()
+            client.kill()
+        return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+    with PostgreSQL() as server:
+        peak_until(f"-p warehouses={warehouses}", "add_stock - ")
+        first, log = 100_000 + warehouses, "FROM ycsbpy_notes WHERE about LIKE 'blocks of%'"
+        server.sql(f"""INSERT INTO ycsbpy_notes SELECT (SELECT MIN(about) {log}), n::text, (n + 1000)::text
+            FROM generate_series({first}, {first + 90_000 * warehouses}, 1000) AS n ON CONFLICT DO NOTHING""")
+        return peak_until("--resume", "TOTAL")
+
+
+def check_resume() -> bool:
+    small, large = resume_memory(10), resume_memory(10_000)
+    print(f"\nmemory of --resume: {small:.0f} MiB for 10 warehouses, and {large:.0f} MiB for 10,000")
+    return large <= small + RESUME_LIMIT_MIB
 
 
 def check_memory(rows: int) -> bool:
@@ -151,7 +187,7 @@ def check_memory(rows: int) -> bool:
 
     words = f"-P {Path(__file__)} --workers 1 -p batch.size=1000 -p dropdata=true"
     with PostgreSQL() as server:
-        large, small = (peak_memory(load_command(server, words, rows // part), server) for part in (4, 40))
+        large, small = (peak_memory(load_command(server, words, recordcount=rows // part), server) for part in (4, 40))
     print()
     within = []
     for whose, more, less in zip(("the client", "a connection"), large, small, strict=True):
@@ -165,19 +201,15 @@ def main() -> int:
     from harness import machine
 
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=("tpcb", "oltp", "memory"), help="default: all")
-    parser.add_argument("--rows", type=int, default=2_000_000, help="a multiple of 100,000 (default: 2,000,000)")
-    parser.add_argument("--oltp-rows", type=int, default=400_000, help="of all tables together (default: 400,000)")
+    parser.add_argument("--only", choices=("oltp", "tpcc", "tpcb", "resume", "memory"), help="default: all")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
     options = parser.parse_args()
     print(*machine(), "", HEAD, sep="\n", flush=True)
-    within = []
-    if options.only in (None, "tpcb"):
-        within.append(compare_tpcb(options.rows, options.rounds))
-    if options.only in (None, "oltp"):
-        within.append(compare_oltp(options.oltp_rows, options.rounds))
+    within = [compare(load, options.rounds) for load in LOADS if options.only in (None, load.model)]
+    if options.only in (None, "resume"):
+        within.append(check_resume())
     if options.only in (None, "memory"):
-        within.append(check_memory(options.rows))
+        within.append(check_memory(2_000_000))
     return 0 if all(within) else 1
 
 
