@@ -1,5 +1,7 @@
 """What the journal of a killed job has saved."""
 
+import shutil
+from dataclasses import replace
 from queue import SimpleQueue
 
 import reportkit
@@ -12,7 +14,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Phase
-from ycsbpy.report.unfinished import Unfinished
+from ycsbpy.report.unfinished import Unfinished, _read_saved_run
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
@@ -35,3 +37,15 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     [load] = saved.get(timeout=60).phases
     journal.remove()
     assert (load.records_by_kind, load.records) == (written, 643)
+
+
+def test_the_time_line_moves_to_the_spare_folder(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    journal, windows = Journal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
+    journal.following(Sinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
+    counts = PhaseCounts(elapsed_ns=4 * SECOND)
+    assert not journal._save(replace(counts, windows=windows[:2]), ())
+    shutil.rmtree(tmp_path / "first")
+    assert not journal._save(replace(counts, windows=windows[2:]), ())
+    [folder] = tmp_path.rglob("*.unfinished-*")
+    assert _read_saved_run(folder).phases[0].windows == windows

@@ -27,7 +27,7 @@ def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> 
     """Make an HTML report from the JSON reports of --json. The result is a single file that works offline.
 
     Several runs are grouped by their settings; runs of one configuration become a trend over their dates. After
-    kill -9, this recovers a run up to its last minute.
+    kill -9, this recovers a run up to its last minute; after a closed terminal, its whole result.
 
     \b
     ycsbpy run -P workloada --json run.json

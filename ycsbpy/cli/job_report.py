@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 
 __all__ = ["report", "report_load", "report_run"]
 
+_READER_GONE = (errno.EPIPE, errno.EIO)
+
 
 def report_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
     """Do what ``ycsbpy load`` does."""
@@ -84,6 +86,15 @@ def _name_files(job: Job, document: Document, notify: Callable[[str], None]) -> 
         notify(line)
 
 
+def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
+    """Keep a result that has reached nobody for ``ycsbpy report``. Writing a report has removed the journal already."""
+    if not was_printed:
+        with saving_first():
+            job.journal.keep(document)
+    elif not (job.json_file or job.html_file):
+        job.journal.remove()
+
+
 def report(
     job: Job,
     arguments: BenchArguments,
@@ -115,28 +126,32 @@ def report(
         begin(job)
     else:
         job = replace(job, completion=replace(job.completion, then=begin))
-    stop, problems = StopSignal(last_resort=end_at_once), []
+    stop = StopSignal(last_resort=end_at_once)
+    output_errors: list[OSError] = []
 
     def on_lost_output(error: OSError) -> None:
-        if error.errno in (errno.EPIPE, errno.EIO):  # the reader or the terminal was closed
-            if not stop.reason:  # a second request would interrupt the operations in flight
-                stop.request()
-        else:
-            problems.append(not_written(f"standard output: {error.strerror}"))
+        output_errors.append(error)
+        if error.errno in _READER_GONE and not stop.reason:  # a second request would interrupt the operations in flight
+            stop.request()
 
     with stopped_by_sigterm(), output_may_be_lost(on_lost_output):
         with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
             document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
         document = checked(document)
         with saving_first():  # before anything else, so that problems with standard output cannot prevent it
-            document, comparison = concluded(job, document)
+            document, comparison = concluded(job, document, is_printed_later=True)
         if mistakes := _only_mistakes(document):
             printer.spoiled_result(document)
-            raise MistakeError(mistakes, job.config.files)
-        printer.result(document)
-        if comparison:
-            click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
-        _name_files(job, document, printer.notify)
+        else:
+            printer.result(document)
+            if comparison:
+                click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
+            _name_files(job, document, printer.notify)
+    _close_journal(job, document, was_printed=not output_errors)
+    if mistakes:
+        raise MistakeError(mistakes, job.config.files)
+    reasons = [error.strerror for error in output_errors if error.errno not in _READER_GONE]
+    problems = [not_written(f"standard output: {reason}") for reason in reasons]
     if printer.shows_problems and not problems:
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))

@@ -71,16 +71,16 @@ def check_files(job: Job) -> None:
     check_outputs(job.outputs)
 
 
-def concluded(job: Job, document: Document) -> tuple[Document, list[str]]:
+def concluded(job: Job, document: Document, *, is_printed_later: bool = False) -> tuple[Document, list[str]]:
     """Compare the result of a job with its baseline, and save it. Return it with the problems of both steps, and the
-    comparison as text."""
+    comparison as text. If the result ``is_printed_later`` and has no file, the caller must remove the journal."""
     document = with_conflicts_allowed(job, with_advice(job, with_hint_for_checks(job, document)))
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
         document, json_file = job.baseline.kept_from(document, job.json_file)
         job = replace(job, json_file=json_file)
-    document = _save_reports(job, document)
+    document = _save_reports(job, document, is_safe=not (is_printed_later or job.json_file or job.html_file))
     if job.junit_file:
         from ycsbpy.report.junit import write_junit
 
@@ -103,9 +103,9 @@ def with_advice(job: Job, document: Document) -> Document:
     return replace(document, warnings=(*document.warnings, advice))
 
 
-def _save_reports(job: Job, document: Document) -> Document:
-    """Save the JSON report and the page of a job. The job's journal stays only if neither could be written anywhere."""
-    is_safe = not (job.json_file or job.html_file)
+def _save_reports(job: Job, document: Document, *, is_safe: bool) -> Document:
+    """Save the JSON report and the page of a job. Remove its journal if one was written, or if the result ``is_safe``
+    without them."""
     for file, write in ((job.json_file, write_document), (job.html_file, _write_page)):
         if file:
             document, is_written = _save_one(document, file, write)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.progress import Silent
-from ycsbpy.measure.windows import WindowLog, added
+from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
 from ycsbpy.report.unfinished import Unfinished, places_for
 from ycsbpy.runner.pacing import due_times
@@ -57,8 +58,6 @@ class Journal(Silent):
         self._seen: list[Problem] = []
         self._events: dict[ClusterEvent, None] = {}
         self._new_windows: list[Window] = []
-        self._windows = WindowLog()
-        """Only the thread uses it."""
 
     def following(self, sinks: Sinks, plan: PhasePlan, document: Document, say: Callable[[str], None]) -> Sinks:
         """Return the sinks of the measured phase with this one. ``document`` is that of the job without results."""
@@ -110,20 +109,27 @@ class Journal(Silent):
         """Remove what was saved. Call this when the complete result is safe."""
         if self._thread is not None:
             self._thread.shutdown()
-        for folder in self._folders:
-            folder.remove()
+        while self._folders:
+            self._folders.pop().remove()
+
+    def keep(self, document: Document) -> None:
+        """Store the complete result, which has reached nobody. If that fails, the last saved state remains."""
+        if self._thread is not None:
+            self._thread.shutdown()
+        if self._folders and document.phases:
+            with suppress(RunError):
+                self._folders[-1].save_document(document)
 
     def _save(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
         """Save in the first place that works. Return the reason if none does."""
-        for window in counts.windows:
-            self._windows.append(window)
         document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
         reason = ""
         while self._is_open or self._places:
             try:
                 if not self._is_open:
                     self._folders.append(Unfinished(self._places.pop(0)))
-                self._folders[-1].save(document, self._windows)
+                    self._folders[-1].copy_windows(self._folders[0])
+                self._folders[-1].save(document, counts.windows)
             except (OSError, RunError) as error:
                 self._is_open, reason = False, str(getattr(error, "strerror", error))
             else:

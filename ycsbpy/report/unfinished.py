@@ -46,8 +46,8 @@ class Unfinished:
     def __init__(self, place: Path) -> None:
         place.parent.mkdir(0o700, parents=True, exist_ok=True)
         self._folder = Path(tempfile.mkdtemp(prefix=place.name, dir=place.parent))
-        self._saved = 0
-        lock = os.open(self._folder / "windows", os.O_WRONLY | os.O_CREAT, 0o600)
+        self._saved_bytes = 0
+        lock = self._fd = os.open(self._folder / "windows", os.O_RDWR | os.O_CREAT, 0o600)
         self._unlock = weakref.finalize(self, os.close, lock)
         with suppress(OSError):  # some file systems have no locks
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -56,11 +56,21 @@ class Unfinished:
         """Store the document so far, and the windows that are new. Raises ``OSError`` or ``RunError``; do not call it
         again then."""
         with (self._folder / "windows").open("a", encoding="utf-8") as file:
-            for place in range(self._saved, len(windows)):
-                file.write(json.dumps(windows[place].to_json(), separators=(",", ":")) + "\n")
+            for window in windows:
+                file.write(json.dumps(window.to_json(), separators=(",", ":")) + "\n")
             file.flush()
             os.fsync(file.fileno())
-        self._saved = len(windows)
+        self.save_document(document)
+        self._saved_bytes = os.fstat(self._fd).st_size
+
+    def copy_windows(self, earlier: Unfinished) -> None:
+        """Begin with the windows of a folder that can no longer be written, or was deleted."""
+        with (self._folder / "windows").open("ab") as file:
+            for offset in range(0, earlier._saved_bytes, MIB):
+                file.write(os.pread(earlier._fd, min(MIB, earlier._saved_bytes - offset), offset))
+
+    def save_document(self, document: Document) -> None:
+        """Replace the document. A complete result includes its windows. Raises ``RunError``."""
         write_document(document, str(self._folder / "document"))
 
     def remove(self) -> None:
@@ -108,7 +118,11 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     write_somewhere(target, lambda place: write_document(document, place))
     shutil.rmtree(folder, ignore_errors=True)
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
-    say(f"incomplete: recovered {seconds(document.phases[-1].seconds)} of a killed run as {target}{earlier}")
+    phase = document.phases[-1]
+    if phase.stopped_by == "kill":
+        say(f"incomplete: recovered {seconds(phase.seconds)} of a killed run as {target}{earlier}")
+    else:
+        say(f"recovered the result of a {document.command} whose output was lost as {target}{earlier}")
     return target
 
 
@@ -145,6 +159,8 @@ def _read_saved_run(folder: Path) -> Document:
     if len(document.phases) != 1:
         raise UsageError(f"{folder}: is not the folder of an unfinished run")
     phase = document.phases[0]
+    if phase.stopped_by != "kill":
+        return document
 
     def windows() -> Iterator[Window]:
         with suppress(ValueError, UsageError):  # the last line can be cut short

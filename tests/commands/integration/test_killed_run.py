@@ -1,5 +1,7 @@
 """After kill -9, earlier files are unchanged, and ``ycsbpy report`` recovers the run."""
 
+import os
+import signal
 import subprocess
 import sys
 import time
@@ -21,14 +23,14 @@ def _folder(tmp_path, monkeypatch):
 
 
 @contextmanager
-def killed_later(*arguments):
+def killed_later(*arguments, output=None):
     command = [sys.executable, "-P", "-m", "ycsbpy", *arguments, "-p", "recordcount=100000", "--target", "50"]
-    with subprocess.Popen(command, env=python_environment()) as process:
+    with subprocess.Popen(command, env=python_environment(), stdout=output, stderr=output) as process:
         try:
             while not list(Path().rglob("document")):
                 assert process.poll() is None
                 time.sleep(0.1)
-            yield
+            yield process
         finally:
             process.kill()
 
@@ -58,6 +60,22 @@ def test_without_a_report():
         assert "has not ended" in CliRunner().invoke(app, ["report"]).output
     assert CliRunner().invoke(app, ["report"]).exit_code == 0
     assert read_document("run.json").headlines[0].title == "Incomplete"
+
+
+@pytest.mark.parametrize("hangs_up", [True, False])
+def test_the_result_is_kept_only_if_its_terminal_is_gone(hangs_up):
+    ours, theirs = os.openpty()
+    with os.fdopen(ours) as terminal, killed_later("load", "memory", output=theirs) as process:
+        os.close(theirs)
+        if hangs_up:
+            terminal.close()
+        process.send_signal(signal.SIGHUP)
+        assert process.wait(60) == 130
+    assert (CliRunner().invoke(app, ["report"]).exit_code == 0) == hangs_up
+    if hangs_up:
+        [phase] = read_document("run.json").phases
+        assert phase.stopped_by == "interrupt"
+        assert phase.accounting.ok == sum(one.glance().count for one in phase.windows) > 0
 
 
 def test_a_run_that_ends_leaves_only_its_report():
