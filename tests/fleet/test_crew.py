@@ -26,6 +26,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.measure.problems import Kind
 from ycsbpy.ops import Phase
+from ycsbpy.processes import shared_limits
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.processes import advice_on_processes
 from ycsbpy.runner.stop import StopSignal
@@ -269,6 +270,27 @@ def test_each_client_has_a_number_below_threadcount(where):
     assert set(seen) == {(clients, number, number) for clients in (7, 4, 11) for number in range(clients)}
 
 
+@pytest.mark.parametrize(("count", "threads"), [(2, 2), (6, 1)])
+def test_workers_share_the_logins_and_the_cpu_quota(count, threads, monkeypatch):
+    logins = []
+
+    async def expect_clients(_driver, _count):
+        assert shared_limits.max_engine_threads() == threads
+        logins.append(shared_limits.max_logins())
+        for _ in range(100):
+            await asyncio.sleep(0)
+        seen[sum(logins)] += 1
+        logins.pop()
+
+    monkeypatch.setattr(MemoryDriver, "expect_clients", expect_clients, raising=False)
+    monkeypatch.setattr("ycsbpy.fleet.crew.MAX_LOGINS", 4)
+    monkeypatch.setattr(shared_limits, "MAX_LOGINS", 4)
+    monkeypatch.setattr("ycsbpy.processes.cpus.usable_cpus", lambda: 64)
+    monkeypatch.setattr("ycsbpy.processes.cpus.cpu_quota", lambda: 4)
+    assert run(workers=count).accounting.ok == 60
+    assert max(seen) == 4
+
+
 # ---- --workers auto
 
 LONG = {"threadcount": 64, "operationcount": 10**6}
@@ -403,7 +425,9 @@ def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):
 
     monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
     monkeypatch.setattr(worker, "run_here", refuse)
-    assert run(scenario(), workers="auto").accounting.ok == 60
+    summary = run(scenario(), workers="auto")
+    assert summary.accounting.ok == 60
+    assert any("one process" in problem.text for problem in summary.problems)
     with pytest.raises(ClusterError, match="too many clients"):
         run(scenario(), workers=2)
 

@@ -119,7 +119,8 @@ def test_what_a_dead_worker_may_have_sent_after_its_last_report_is_unknown(plan,
     done = summary.accounting
     assert (done.ok, done.failed, done.adds_up) == (3, 1, True)
     assert (done.unknown, done.dropped, done.not_started) == (unknown, dropped, not_started)
-    assert (summary.series[TOTAL].count, summary.throughput, len(summary.windows)) == (3, 3.0, 1)
+    live.end()
+    assert (summary.series[TOTAL].count, summary.throughput, len(live.windows)) == (3, 3.0, 1)
     assert [problem.kind for problem in summary.problems] == [Kind.WORKER_LOST]
 
 
@@ -190,6 +191,14 @@ def test_the_worker_with_the_latest_window_may_end_first():
     shown = [(each.elapsed_ns, each.window.series["READ"].count) for each in (first, second, last)]
     assert shown == [(SECOND + 2, 5), (2 * SECOND, 2), (2 * SECOND + 5, 1)]
     assert (interval.start_ns, interval.end_ns, interval.window["READ"].count) == (0, 2 * SECOND, 7)
+
+
+def test_a_late_tick_gets_no_short_window_of_its_own():
+    members, live, _ = two_workers()
+    for member, end_s in ((0, 1), (1, 1), (1, 1.2), (0, 2), (1, 2)):
+        live.add(members[member], tick(round(end_s * SECOND)))
+        look(live)
+    assert [(window.seconds, window.get().count) for window in live.windows] == [(1, 2), (1, 3)]
 
 
 def test_objectives_are_judged_for_all_workers_together():

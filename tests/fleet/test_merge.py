@@ -198,7 +198,7 @@ def test_the_command(tmp_path: Any) -> None:
         files.append(str(tmp_path / name))
         write_document(document, files[-1])
     result = CliRunner().invoke(app, ["merge", *files, "-o", str(tmp_path / "all.json")])
-    assert (result.exit_code, "100 in" in result.output, "2/3" in result.output) == (0, True, True), result.output
+    assert (result.exit_code, "100 in" in result.output, "3 on " in result.output) == (0, True, True), result.output
     assert json.loads((tmp_path / "all.json").read_text())["phases"][0]["accounting"]["ok"] == 100
     result = CliRunner().invoke(app, ["merge", *files[:2]])
     assert (result.exit_code, result.output) == (2, "ycsbpy: shard 2/3 missing\n")

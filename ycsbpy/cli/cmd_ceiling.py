@@ -14,7 +14,7 @@ from ycsbpy.cli import complete_words
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.config import load_config
 from ycsbpy.ops import Phase
-from ycsbpy.processes.cpus import usable_cpus
+from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -70,7 +70,7 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
 
     config = load_config(files, properties, {})
     figures = [_drawing(config, seconds)]
-    cores = usable_cpus()
+    cores = usable_cores()
     row = config.integer("fieldcount"), config.integer("fieldlength")
     for threads in sorted({1, max(1, cores - 1)}):
         with NullCluster(fieldcount=row[0], fieldlength=row[1]) as cluster:

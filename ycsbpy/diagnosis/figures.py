@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import chain
 from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -13,7 +15,7 @@ from ycsbpy.diagnosis.calls import calls_of
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_facts import host_of
-from ycsbpy.measure.windows import added
+from ycsbpy.measure.window_index import index_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.windows import StoreWindow
 
 __all__ = ["Figures", "Host", "Served", "Time", "pings_s", "pool_size", "round_trip_ns", "stalled_ns"]
 
@@ -142,7 +145,7 @@ class Figures:
     @cached_property
     def served(self) -> dict[int, Served]:
         """The stores that got requests, as the client saw them. If the driver does not tell, as they saw themselves."""
-        totals = added(window.stores for window in self.summary.windows)
+        totals = index_of(self.summary.windows).stores
         medians = (
             one.service.value_at_percentile(50) for name, one in self.summary.series.items() if is_successful(name)
         )
@@ -225,21 +228,25 @@ class Figures:
         stores = [store for store in self.stores if store.rate("requests")]
         if not self.is_whole or self.summary.attempts is None or not stores:
             return 0.0, 0.0
-        sent, timed = 0.0, 0
-        for window in self.summary.windows:
-            begin_s, end_s = window.start_ns / NS_PER_SECOND, window.end_ns / NS_PER_SECOND
-            counts = {store: part.service.total + part.failed for store, part in window.stores.items()}
-            timed += sum(counts.values())
-            for store in stores:
-                doubt_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape
-                overlap = min(end_s, store.begin_s + store.seconds + doubt_s) - max(begin_s, store.begin_s - doubt_s)
-                if overlap > 0:  # all requests of the window may have been sent in this part of it
-                    sent += counts.get(store.id, 0) / store.seconds
+        windows, sent = self.summary.windows, 0.0
+        index = index_of(windows)
+        timed = sum(map(_requests, index.stores.values()))
+        for store in stores:
+            doubt_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape
+            first = bisect_right(index.ends_ns, (store.begin_s - doubt_s) * NS_PER_SECOND)
+            end = bisect_left(index.starts_ns, (store.begin_s + store.seconds + doubt_s) * NS_PER_SECOND)
+            # A window that overlaps the time between the scrapes counts in full.
+            outside = (windows[number].stores.get(store.id) for number in chain(range(first), range(end, len(windows))))
+            sent += (_requests(index.stores.get(store.id)) - sum(map(_requests, outside))) / store.seconds
         if not timed:
             return 0.0, 0.0
         sent *= max(1.0, self.summary.attempts.requests / timed)  # no operation waits for some requests
         received = sum(store.rate("requests") for store in stores)
         return received, max(0.0, received - sent)
+
+
+def _requests(served: StoreWindow | None) -> int:
+    return 0 if served is None else served.service.total + served.failed
 
 
 def stalled_ns(counts: CoarseCounts, usual_ns: int) -> float:

@@ -20,6 +20,7 @@ from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Figures, Member
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
+from ycsbpy.processes.shared_limits import MAX_LOGINS
 from ycsbpy.report.document import revised
 from ycsbpy.runner.stop import INTERRUPT
 
@@ -72,7 +73,8 @@ class Crew:
         for member in self._members:
             await member.link.open()  # together, they would measure their clocks less exactly
             member.heard_s = self._now_s()
-            _send(member, messages.Order(job, member.shard))
+            on_host = sum(other.link.host == member.link.host for other in self._members)
+            _send(member, messages.Order(job, member.shard, on_host))
         await self._wait_until(lambda: all(member.is_checked for member in self._members) or bool(self._failure()))
         if failure := self._failure():
             raise failure
@@ -121,7 +123,7 @@ class Crew:
 
     def _order_step(self, order: PhaseOrder) -> None:
         for member in self._members:
-            member.figures = Figures()
+            member.figures, member.held_back = Figures(), None
             if member.lost:
                 member.document = None
             elif not member.has_ended:
@@ -143,7 +145,7 @@ class Crew:
             stack.enter_context(self._passing_on(self._running.stop))
             if order.stop is not self._running.stop:
                 stack.enter_context(self._passing_on(order.stop))
-            self._answer()
+            self._changed()
             await self._wait_until(lambda: is_over() or bool(self._failure()))
             if showing.done():
                 showing.result()  # an observer has raised an exception
@@ -190,10 +192,18 @@ class Crew:
         )
         waiting = [member for member in busy if isinstance(member.question, messages.Waiting)]
         for member in waiting:
-            member.question = None
-            _send(member, messages.Proceed(values))
+            member.question, member.held_back = None, messages.Proceed(values)
         if not waiting:
             self._start(busy, self._live)
+
+    def _release_held_back(self) -> None:
+        """Let workers proceed. Before the measured phase they log in, so only a limited number works at a time."""
+        unblocked = [member for member in self._members if member.is_busy and member.question is None]
+        working = sum(member.held_back is None for member in unblocked)
+        for member in unblocked:
+            if member.held_back is not None and (self._is_measuring or working < MAX_LOGINS):
+                _send(member, member.held_back)
+                member.held_back, working = None, working + 1
 
     def _start(self, members: Sequence[Member], live: Live) -> None:
         """Let workers that are ready begin at the same moment."""
@@ -269,6 +279,7 @@ class Crew:
 
     def _changed(self) -> None:
         self._answer()
+        self._release_held_back()
         self._news.set()
 
     # ---- the result
@@ -278,7 +289,8 @@ class Crew:
         everything = job.config.everything()  # by which the merged figures are judged
         if job.search is not None:
             everything |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
-        return merge_shards({member.shard: self._document_of(member, plan, everything) for member in self._members})
+        documents = {member.shard: self._document_of(member, plan, everything) for member in self._members}
+        return merge_shards(documents, None if self._live is None else self._live.windows)
 
     def _document_of(self, member: Member, plan: PhasePlan, everything: dict[str, str]) -> Document:
         """The result of a worker. Its start is the common one, or later if it was late, whatever the wall clock of its
@@ -288,8 +300,6 @@ class Crew:
         if document is None:
             return replace(self._running.job.document(self._phases_of_lost(member, plan)), everything=everything)
         phases = document.phases
-        if member.figures.are_complete:
-            phases = tuple(replace(phase, windows=member.figures.windows) for phase in phases)
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
         return replace(document, phases=phases, everything=everything)

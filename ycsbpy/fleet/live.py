@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.counts import SeriesSum, with_total
+from ycsbpy.fleet.merge import without_counts
 from ycsbpy.measure.adding_up import add_fields
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Interval
-from ycsbpy.measure.windows import Window, added
+from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.windows import Window, WindowLog, added
 from ycsbpy.runner.live_objectives import LiveObjectives
 
 if TYPE_CHECKING:
@@ -39,10 +41,12 @@ class Live:
 
     def __init__(self, order: PhaseOrder, members: Sequence[Member]) -> None:
         self.objectives = LiveObjectives(order.plan, order.stop, lambda _: self._target)
+        self.windows = WindowLog()
+        """The time line of the measured phase. The workers keep none."""
         self._order = order
         self._members = members
         self._target: float | None = None
-        self._told: set[Problem] = set()
+        self._told: set[str] = set()
         self._unmeasured: dict[Member, Progress] = {}
         self._window, self._window_inner = SeriesSum(), SeriesSum()
         self._stores: list[dict[int, StoreWindow]] = []
@@ -51,9 +55,9 @@ class Live:
         self._window_records, self._interval_records = RecentRecords(), RecentRecords()
 
     def problem(self, problem: Problem) -> None:
-        """Report a problem of one worker, unless another one had it before."""
-        if problem not in self._told:
-            self._told.add(problem)
+        """Report a problem of one worker, unless another one had a similar one before."""
+        if (pattern := without_counts(problem)) not in self._told:
+            self._told.add(pattern)
             self._order.observer.problem(problem)
 
     def add(self, member: Member, tick: Tick) -> None:
@@ -90,7 +94,7 @@ class Live:
             await asyncio.sleep(_LOOK_S)
             ends = [one.figures.end_ns for one in self._members if one.is_busy and not one.figures.are_complete]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
-            is_new = bool(ends) and max(ends) > self._shown_ns
+            is_new = bool(ends) and max(ends) > self._shown_ns + NS_PER_SECOND // 2
             waited = waited + _LOOK_S if is_new else 0.0
             if is_new and (max(ends) - min(ends) < NS_PER_SECOND // 2 or waited >= 1.0):
                 self._show(max(ends))
@@ -113,6 +117,8 @@ class Live:
         for sink in (*self._order.sinks.windows, self.objectives):
             sink.window(start_ns, end_ns, with_sum, inner)
         window, verdicts = window_of(start_ns, end_ns, series, stores), self.objectives.verdicts
+        self.windows.append(window)
+        index_of(self.windows)
         self._order.observer.progress(
             replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._order.plan.batch)
         )

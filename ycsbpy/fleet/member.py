@@ -12,7 +12,6 @@ from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator
-from ycsbpy.measure.windows import WindowLog
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.wording import counted
 
@@ -21,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.messages import ExactWindow, Ready, Waiting
+    from ycsbpy.fleet.messages import ExactWindow, Proceed, Ready, Waiting
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -34,8 +33,7 @@ ANSWER_S = 60
 SILENT_S = 15.0
 """A worker that has sent nothing for this time is lost."""
 _SILENT_AT_END_S = 600.0
-"""The same for a worker that has sent all figures. It builds its report, and sends nothing meanwhile. After a run of a
-day on 50 stores, this takes more than a minute of CPU."""
+"""The same for a worker that has sent all figures. It may run a scenario's checks, whose code can block."""
 
 
 class Link(ABC):
@@ -69,8 +67,6 @@ class Figures:
     """What a worker has sent of the measured phase."""
 
     progress: Progress | None = None
-    windows: WindowLog = field(default_factory=WindowLog)
-    """Their times count from the worker's own start."""
     series: SeriesSum = field(default_factory=SeriesSum)
     inner: SeriesSum = field(default_factory=SeriesSum)
     late_ns: int = 0
@@ -83,9 +79,6 @@ class Figures:
     def add(self, progress: Progress, exact: ExactWindow) -> None:
         self.series.add(exact.series)
         self.inner.add(exact.inner)
-        if progress.window is not None:
-            start_ns = self.end_ns - self.late_ns
-            self.windows.append(replace(progress.window, start_ns=start_ns, end_ns=exact.end_ns - exact.late_ns))
         self.progress, self.end_ns = progress, exact.end_ns
         self.late_ns, self.are_complete = exact.late_ns, exact.is_last
 
@@ -101,6 +94,8 @@ class Member:
     """Whether it has made and checked its job."""
     question: Waiting | Ready | None = None
     """What it waits for."""
+    held_back: Proceed | None = None
+    """The response to its question, until it is this worker's turn to connect."""
     figures: Figures = field(default_factory=Figures)
     document: Document | None = None
     """The result of its job, or of the present step."""
@@ -140,7 +135,6 @@ class Member:
             elapsed_ns=figures.end_ns,
             series=with_total(figures.series.series()),
             inner=figures.inner.series(),
-            windows=figures.windows,
         )
         lost_ns = round((self.lost_s - started_s) * NS_PER_SECOND)
         if not figures.are_complete and lost_ns > 0:

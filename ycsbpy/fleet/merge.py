@@ -6,6 +6,7 @@ again in the merged figures. Documents that do not belong together are rejected.
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
 from itertools import chain, pairwise
@@ -18,6 +19,7 @@ from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
+from ycsbpy.measure.collector import missing_windows
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Kind, Problem, has_problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
@@ -28,6 +30,7 @@ from ycsbpy.report.document import other_warnings, revised
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -35,13 +38,16 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_documents", "merge_shards"]
+__all__ = ["merge_documents", "merge_shards", "without_counts"]
 
 APART_NS = NS_PER_SECOND
 """Shards that began further apart than this did not run at the same time."""
 
 _OWN = {"shard", "startat", "label"}
 """Properties that may differ between the shards, beside those for outputs and for the connection."""
+
+_COUNT = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
+"""Matches the counts and times in a text, but no part of an address."""
 
 
 def merge_documents(documents: Mapping[str, Document]) -> Document:
@@ -64,17 +70,19 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
     if missing := [str(shard) for index in range(count) if (shard := Shard(index, count)) not in by_shard]:
         shards = "shard" if len(missing) == 1 else "shards"
         raise UsageError(f"{shards} {', '.join(missing[:10])}{', …' * (len(missing) > 10)} missing")
-    return merge_shards({shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)})
+    merged = merge_shards({shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)})
+    return replace(merged, phases=tuple(with_recovery(phase, merged.events) for phase in merged.phases))
 
 
-def merge_shards(documents: Mapping[Shard, Document]) -> Document:
-    """Merge the documents of all shards, which belong together."""
+def merge_shards(documents: Mapping[Shard, Document], time_line: WindowLog | None = None) -> Document:
+    """Merge the documents of all shards, which belong together. ``time_line`` has the windows of the measured phase,
+    if these were merged while it ran."""
     first = max(documents.values(), key=lambda document: bool(document.driver))  # a lost worker does not know its own
     titles = dict.fromkeys(phase.phase for document in documents.values() for phase in document.phases)
     events = sorted(
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
     )
-    phases = tuple(with_recovery(_merged_phase(title, documents), events) for title in titles)
+    phases = tuple(_merged_phase(title, documents, time_line if title == first.command else None) for title in titles)
     return revised(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
@@ -103,7 +111,7 @@ def _difference(document: Document, first: Document) -> str:
     return ""
 
 
-def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
+def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: WindowLog | None) -> Summary:
     parts = {shard: phase for shard, document in documents.items() for phase in document.phases if phase.phase == title}
     begun = [part.started_wall_ns for part in parts.values()]
     first, *others = (
@@ -116,6 +124,9 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document]) -> Summary:
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
     ended_ns = max(part.started_wall_ns + part.elapsed_ns for part in parts.values())
     seen = [*_named({shard: _kept(part.problems) for shard, part in parts.items()})]
+    if time_line:
+        merged = replace(merged, windows=time_line)
+        seen += missing_windows(time_line)
     if max(begun) - min(begun) > APART_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))
@@ -208,20 +219,25 @@ def _kept(problems: Sequence[Problem]) -> list[Problem]:
     return [problem for problem in problems if problem.kind not in FOUND_IN_FIGURES]
 
 
+def without_counts(problem: Problem) -> str:
+    """A text that is equal for the problems of shards that differ only in their figures."""
+    return problem.kind if problem.kind == Kind.DELAYED_BY_PYTHON else _COUNT.sub("", str(problem))
+
+
 def _named(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
-    """Name the shards that have a problem, unless all have the same one. Delays by Python differ only in their figures,
-    so the first one stands for all."""
-    shards: dict[Problem, list[Shard]] = {}
-    first_delay = None
+    """Name the shards that have a problem, unless all have the same one. Similar warnings become one."""
+    groups: dict[object, dict[Shard, Problem]] = {}
     for shard, having in problems.items():
         for problem in having:
-            if problem.kind == Kind.DELAYED_BY_PYTHON:
-                first_delay = first_delay or problem
-                shards.setdefault(first_delay, []).append(shard)
-            else:
-                shards.setdefault(problem, []).append(shard)
-    for problem, having_it in shards.items():
-        if len(having_it) == len(problems):
-            yield problem
+            key: object = problem if problem.exit_code else without_counts(problem)
+            groups.setdefault(problem if shard in groups.get(key, ()) else key, {})[shard] = problem
+    for group in groups.values():
+        (shard, problem), *others = group.items()
+        if len(set(group.values())) > 1 and problem.kind != Kind.DELAYED_BY_PYTHON:
+            yield replace(
+                problem, text=f"shard {shard}: {problem.text}; similar in {counted(len(others), 'other shard')}"
+            )
+        elif len(group) < len(problems):
+            yield replace(problem, text=f"shard {', '.join(map(str, group))}: {problem.text}")
         else:
-            yield replace(problem, text=f"shard {', '.join(map(str, having_it))}: {problem.text}")
+            yield problem

@@ -81,6 +81,7 @@ class Order:
 
     job: bytes
     shard: Shard
+    workers_on_host: int = 1
 
 
 @dataclass(frozen=True, slots=True)

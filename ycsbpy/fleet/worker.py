@@ -22,6 +22,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.measure.progress import Progress, Silent
 from ycsbpy.measure.summary import Accounting, counts_of
+from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_here
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
@@ -106,6 +107,8 @@ class Worker:
             await asyncio.sleep(_ALIVE_S)
 
     async def _perform(self, order: messages.Order) -> Document:
+        WORKERS.set(order.shard.count)
+        WORKERS_ON_HOST.set(order.workers_on_host)
         facts = _unpack_job(order)
         config = facts.config.with_value("shard", str(order.shard), "--workers")
         job = Job.of(facts.command, facts.database, config, workload=facts.workload, paced=facts.is_search)
@@ -165,7 +168,7 @@ def _unpack_job(order: messages.Order) -> messages.JobFacts:
 
 
 def _without_sent_windows(document: Document) -> Document:
-    """The windows of a long run would fill the memory on their way."""
+    """The parent has the time line of the measured phase."""
     phases = (replace(one, windows=()) if one.phase == document.command else one for one in document.phases)
     return replace(document, phases=tuple(phases))
 
@@ -249,7 +252,8 @@ class _Reporter(Silent):
     async def run_phase(self, order: PhaseOrder) -> Summary:
         """Run a measured phase. Then send what came after its last full second."""
         plan = order.plan
-        summary = await run_here(replace(order, sinks=replace(order.sinks, windows=(*order.sinks.windows, self))))
+        sinks = replace(order.sinks, windows=(*order.sinks.windows, self), keeps_time_line=True)
+        summary = await run_here(replace(order, sinks=sinks))
         assert self._exact is not None
         self._exact = replace(self._exact, is_last=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)

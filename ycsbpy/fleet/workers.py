@@ -15,6 +15,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import obstacle_to_workers
 from ycsbpy.ops import Phase
+from ycsbpy.report.document import other_warnings, revised
 from ycsbpy.runner.native_choice import not_native
 from ycsbpy.runner.processes import processes_beside_server, useful_processes
 from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
@@ -51,8 +52,10 @@ def on_workers(where: str | None) -> Perform:
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if workers.where != AUTO or job.command != "run" or workers.crew is None or workers.crew.has_started:
                 raise
-            say(f"warning: several processes could not begin, so one tries: {error}")
-        return await perform_async(job, say=say, **options)
+            say("warning: several processes could not begin, so one tries")
+            warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
+        document = await perform_async(job, say=say, **options)
+        return revised(document, warnings=(*other_warnings(document), warning))
 
     return perform
 

@@ -83,21 +83,27 @@ async def run_phases(
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             async with steps_in_order(running, workload):
                 summary = await job.measure(
-                    PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start)
+                    PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start, running.say)
                 )
             running.phases.append(summary)
             running.ran = True
-            if keeper is not None:
-                await keeper.end(summary)
-                refused.check(summary)
-                if summary.accounting.ok == summary.accounting.planned:
-                    await stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
-            elif job.command == "load" and has_problem(summary.problems, Kind.CONNECTIONS_LOST):
-                text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
-                running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
+            if job.command == "load":
+                await _end_load(running, summary, refused)
             await finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
+
+
+async def _end_load(running: RunningJob, summary: Summary, refused: RefusedCalls) -> None:
+    """Store the last checkpoint. A load without checkpoints is not searched for lost records either."""
+    if (keeper := running.keeper) is not None:
+        await keeper.end(summary)
+        refused.check(summary)
+        if summary.accounting.ok == summary.accounting.planned:
+            await running.stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
+    elif has_problem(summary.problems, Kind.CONNECTIONS_LOST):
+        text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
+        running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
 
 
 async def _load_first(
@@ -119,7 +125,9 @@ async def _run_unmeasured(
     """Run a phase that is not measured. Failures end the job after a load, and cause a warning after a warm-up."""
     is_load = plan.phase == Phase.LOAD
     start = None if is_load else running.start
-    summary = await run_phase(plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start)
+    summary = await run_phase(
+        plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, say=running.say
+    )
     if mistakes := mistakes_among(summary.problems):
         if is_load:
             raise MistakeError(mistakes, running.job.config.files)

@@ -74,7 +74,7 @@ async def prepare_for_workers(running: RunningJob, database: Database, ready: Re
         await check_server(running, database, ready, stack)
         await drop_data(job, ready.table, running.say)
     elif job.command == "load" and ready.table is not None and database.capabilities.has_server:
-        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, ready.driver, running.stop)
+        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, ready.driver, running.stop, running.say)
 
 
 async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Recording) -> None:

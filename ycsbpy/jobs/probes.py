@@ -14,7 +14,7 @@ from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.opening import opened
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.server_facts import Probe
-from ycsbpy.measure.silences import has_answers
+from ycsbpy.measure.window_index import has_answers
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -144,7 +144,7 @@ async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> No
     balancer."""
     job = running.job
     if job.settings.shard.is_whole:
-        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop)
+        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.say)
 
 
 async def _read_notes(table: Table, *, is_needed: bool) -> None:

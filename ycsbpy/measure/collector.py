@@ -19,6 +19,7 @@ from ycsbpy.measure.summary import (
     Series,
     series_name,
 )
+from ycsbpy.measure.window_index import index_of
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 
@@ -29,7 +30,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Collector", "ErrorLog", "new_recorder", "window_of"]
+__all__ = ["Collector", "ErrorLog", "missing_windows", "new_recorder", "window_of"]
+
+_FIRST_WINDOWS = 60
 
 CountsKey = tuple[int, int, bool]
 """The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
@@ -87,6 +90,7 @@ class Collector:
         sinks: Sequence[WindowSink] = (),
         inner: Recorder | None = None,
         names: Sequence[str] = KIND_NAMES,
+        keeps_all_windows: bool = True,
     ) -> None:
         self._names = names
         self._recorders = recorders
@@ -100,8 +104,8 @@ class Collector:
         self._window: Counts = {}
         self._window_start = 0
         self._last_take = 0
-        self.windows = WindowLog()
-        """All windows from the start to the last ``take``, without gaps."""
+        self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
+        """All windows from the start to the last ``take``, without gaps; or only the first and the last ones."""
 
     def take(
         self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
@@ -129,6 +133,10 @@ class Collector:
         window = window_of(self._last_take, end, self._by_name(fresh), stores)
         self._last_take = end
         self.windows.append(window)
+        if isinstance(self.windows, list):
+            del self.windows[_FIRST_WINDOWS:-2]
+        else:
+            index_of(self.windows)
         return window
 
     def _take_inner(self, waited: Counts) -> Counts:
@@ -169,11 +177,7 @@ class Collector:
 
     def problems(self) -> tuple[Problem, ...]:
         """Return a warning if windows are missing."""
-        if not self.windows.problem:
-            return ()
-        at_s = self.windows[-1].end_ns / NS_PER_SECOND if self.windows else 0
-        text = f"it ends after {at_s:.0f} s, because the temporary folder cannot be written: {self.windows.problem}"
-        return (make_problem(Kind.TIME_LINE_INCOMPLETE, text),)
+        return missing_windows(self.windows) if isinstance(self.windows, WindowLog) else ()
 
     def accounting(self) -> dict[str, Accounting]:
         """Count the operations of each kind that have ended. ``planned`` equals their number."""
@@ -208,6 +212,15 @@ class Collector:
             name = series_name(kind, outcome, self._names)
             series[name] = Series(service, counts.get((kind, outcome, True)) if self._paced else None)
         return series
+
+
+def missing_windows(log: WindowLog) -> tuple[Problem, ...]:
+    """Return a warning if windows are missing."""
+    if not log.problem:
+        return ()
+    at_s = log[-1].end_ns / NS_PER_SECOND if log else 0
+    text = f"it ends after {at_s:.0f} s, because the temporary folder cannot be written: {log.problem}"
+    return (make_problem(Kind.TIME_LINE_INCOMPLETE, text),)
 
 
 def _copy_counts(counts: Counts) -> Counts:

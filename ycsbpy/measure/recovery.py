@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from bisect import bisect_right
 from dataclasses import dataclass, replace
-from itertools import islice
+from itertools import chain, pairwise
 from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.silences import has_answers
+from ycsbpy.measure.window_index import FAILURES, WindowIndex, index_of
 from ycsbpy.wording import clock, counted, seconds
 
 if TYPE_CHECKING:
@@ -103,41 +102,26 @@ def recovery_of(
     timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.text) for event in events)
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
-    faults = lost[:1] if conflicts else [*lost[:1], *islice(_failure_starts(windows), 1)]
+    index = index_of(windows)
+    faults = lost[:1] if conflicts or not any(index.has_failures) else [*lost[:1], _first_failure_ns(windows, index)]
     if not faults:
         return None
-    fault_ns, before, after, ended = min(faults), list[float](), list[tuple[int, float]](), Counter[str]()
-    whole, too_short = [], min(_PART_OF_A_SECOND, windows[0].seconds / 2)
-    for window in windows:
-        if window.seconds > too_short:
-            whole.append((_rate(window), window.start_ns))
-        for name, part in window.series.items():
-            ended[name.rpartition("-")[2]] += part.count
-        if window.end_ns <= fault_ns:
-            before = [*before[1 - _BEFORE :], _rate(window)]
-        elif window.seconds > too_short:
-            after.append((window.start_ns - fault_ns, _rate(window)))
-    rate = median(before) if before else 0.0
-    back_ns, worst = _dip(after, rate)
-    lowest, worst_ns = min(whole, default=(worst, 0))
-    failed = ended["FAILED"] - conflicts
-    recovery = Recovery(fault_ns, rate, worst, back_ns, failed, ended["UNKNOWN"], *_replicas(timed, fault_ns))
+    fault_ns, too_short_s = min(faults), min(_PART_OF_A_SECOND, windows[0].seconds / 2)
+    first = bisect_right(index.ends_ns, fault_ns)
+    rate = median([rate for rate, _ in _rates(index, range(max(0, first - _BEFORE), first), 0)] or [0.0])
+    back_ns, worst = _dip(_rates(index, range(first, len(windows)), too_short_s), fault_ns, rate)
+    lowest, worst_ns = min(_rates(index, range(len(windows)), too_short_s), default=(worst, 0))
+    failed = index.failed - conflicts
+    recovery = Recovery(fault_ns, rate, worst, back_ns, failed, index.unknown, *_replicas(timed, fault_ns))
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
-def _failure_starts(windows: Iterable[Window]) -> Iterator[int]:
-    """When the fault behind each window with failures began. Operations may have waited for a timeout before they
-    failed, while nothing got a response."""
-    responded_ns = 0
-    for window in windows:
-        if waits_ns := [part.service.max_ns for name, part in window.series.items() if _is_failure(name)]:
-            yield min(window.start_ns, max(responded_ns, window.start_ns - max(waits_ns)))
-        if has_answers(window):
-            responded_ns = window.end_ns
-
-
-def _is_failure(series: str) -> bool:
-    return series.endswith(("-FAILED", "-UNKNOWN"))
+def _first_failure_ns(windows: Sequence[Window], index: WindowIndex) -> int:
+    """When the fault behind the first failures began. They may have waited for a timeout while nothing succeeded."""
+    first = index.has_failures.index(True)
+    waited_ns = max(part.service.max_ns for name, part in windows[first].series.items() if name.endswith(FAILURES))
+    silent_since_ns = index.starts_ns[index.has_answers.rfind(True, 0, first) + 1]
+    return max(silent_since_ns, index.starts_ns[first] - waited_ns)
 
 
 def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
@@ -153,15 +137,18 @@ def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[in
     return complete_ns, is_known and state != COMPLETE
 
 
-def _rate(window: Window) -> float:
-    return sum(part.count for name, part in window.series.items() if is_successful(name)) / window.seconds
+def _rates(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
+    """The throughput and the start of each of these windows that is long enough."""
+    for number in numbers:
+        if (length_s := (index.ends_ns[number] - index.starts_ns[number]) / NS_PER_SECOND) > too_short_s:
+            yield index.successes[number] / length_s, index.starts_ns[number]
 
 
-def _dip(rates: Sequence[tuple[int, float]], before: float) -> tuple[int | None, float]:
-    """Return when the rate was back, and the lowest rate until then. A single good second does not count."""
+def _dip(rates: Iterable[tuple[float, int]], fault_ns: int, before: float) -> tuple[int | None, float]:
+    """Return when the rate was back, and the lowest rate until then. A single good second counts only at the end."""
     worst = before
-    for place, (at_ns, rate) in enumerate(rates):
-        is_back = all(following >= BACK * before for _, following in rates[place : place + 2])
+    for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):
+        at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= BACK * before
         if is_back and (worst < BACK * before or at_ns > _DIP_NS):
             return (max(0, at_ns) if worst < BACK * before else 0), worst
         worst = min(worst, rate)

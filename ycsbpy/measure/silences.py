@@ -9,6 +9,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.window_index import FAILURES, index_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted, seconds
 
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
-__all__ = ["has_answers", "has_outage", "no_answers", "silent_ns"]
+__all__ = ["has_outage", "no_answers", "silent_ns"]
 
 """The title of the problem."""
 
@@ -32,7 +33,6 @@ just the time that such operations take."""
 _UNANSWERED = ("timeout", "no_connection")
 _PATIENCE_NS = 0.9 * NS_PER_SECOND
 """A probe that is still open when a silence ends shows a stopped server only if it has waited this long."""
-_FAILURES = ("-FAILED", "-UNKNOWN")
 
 
 class _State(Enum):
@@ -136,11 +136,6 @@ def has_outage(summary: Summary) -> bool:
     return any(error.error in (*_UNANSWERED, "connection_lost") for error in summary.errors) or silent_ns(summary) > 0
 
 
-def has_answers(window: Window) -> bool:
-    """Whether an operation ended in a window without failing."""
-    return any(part.count and not name.endswith(_FAILURES) for name, part in window.series.items())
-
-
 def silent_ns(summary: Summary) -> int:
     """How long no operation was answered, in all."""
     return sum(silence.ns for silence in _silences(summary))
@@ -157,7 +152,7 @@ def _silences(summary: Summary) -> list[_Silence]:
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= least_wait_ns}
     if not waiting:  # a day has many windows
         return []
-    fastest_ns = min(0 if name.endswith(_FAILURES) else service.min_ns for name, service in waiting.items())
+    fastest_ns = min(0 if name.endswith(FAILURES) else service.min_ns for name, service in waiting.items())
     shortest_ns = max(_SHORTEST_NS, _USUAL_TIMES * fastest_ns)
     own_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
     found = [
@@ -181,10 +176,12 @@ def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Silence, int, int]]:
     """Each run of windows without an answer, with the sum and the maximum of the service times that ended in it or
     right after it. These tell it from a pause between operations, and from errors that come at once."""
     start_ns, end_ns, waited_ns, longest_ns = None, 0, 0, 0
-    for window in windows:
-        is_silent = not has_answers(window) and window.end_ns - window.start_ns < _PAUSED_NS
+    index = index_of(windows)
+    for number, has_answers in enumerate(index.has_answers):
+        is_silent = not has_answers and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
         if start_ns is None and not is_silent:
             continue
+        window = windows[number]
         if start_ns is None:
             start_ns, waited_ns, longest_ns = window.start_ns, 0, 0
         waited_ns += sum(part.service.sum_ns for part in window.series.values())

@@ -36,6 +36,8 @@ class Sinks:
     samples: SampleQueue | None = None
     windows: tuple[WindowSink, ...] = ()
     samples_inner: bool = False
+    keeps_time_line: bool = False
+    """Whether a sink stores all windows. The summary then has only those that the phase needs for its own warnings."""
 
     def begin(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:
         """The phase begins. Both times are of the same moment, on the wall clock and on the recorder's clock."""

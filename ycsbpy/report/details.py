@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from math import ceil, floor
+from statistics import median_high
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
@@ -15,7 +17,7 @@ from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.table_regions import store_lines
 from ycsbpy.report.topics import Topic
 from ycsbpy.report.why import is_too_short
-from ycsbpy.report.write_cost import layout_text, setup_of, write_text
+from ycsbpy.report.write_cost import has_writes, layout_text, setup_of, write_text
 from ycsbpy.wording import counted, duration, per_second, seconds
 
 if TYPE_CHECKING:
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["circumstances", "details", "measured_servers", "notes", "overall_text", "stop_reason"]
 
+_SLOW_SHARD, _MAX_OUTLIERS = 0.8, 3
 _FEW_MISSES = 0.001
 
 
@@ -53,7 +56,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Requests", f"{summary.attempts.requests:,}, some retried after {reasons}"))
     if summary.recovery is not None:
         lines.append(("Recovery", summary.recovery.text))
-    if writes := write_text(setup_of(summary)):
+    if has_writes(summary) and (writes := write_text(setup_of(summary))):
         lines.append(("Writes", writes))
     if layout := layout_text(setup_of(summary)):
         lines.append(("Layout", layout))
@@ -61,10 +64,25 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     lines += plan_cache_lines(summary)
     if client := _client_text(summary):
         lines.append(("Client", client))
-    for generator in summary.load_generators:
-        shown = replace(generator, load=None) if is_too_short(summary) else generator
-        lines.append(("Shard", shown.text))
-    return lines
+    return lines + _shard_lines(summary)
+
+
+def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
+    """One line for all load generators, and one for each of the slowest that stand out."""
+    generators = [replace(one, load=None) if is_too_short(summary) else one for one in summary.load_generators]
+    if len(generators) < 2:
+        return [("Shard", one.text) for one in generators]
+    hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
+    text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else counted(len(hosts), 'host')}"
+    text += f": {min(rates):,.0f} to {max(rates):,.0f} ops/s each"
+    text += f", {sum(one.cpu for one in generators):.2f} CPUs in all"
+    if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
+        text += f"; the CPU limited {len(limited)} of them"
+    clients = summary.clients / len(generators)  # some have one client fewer
+    slow_rate = _SLOW_SHARD * median_high(rates) * floor(clients) / ceil(clients)
+    outliers = [one for one in generators if one.throughput < slow_rate or (one in limited and limited != generators)]
+    outliers.sort(key=lambda one: one.throughput)
+    return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_OUTLIERS])]
 
 
 def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:

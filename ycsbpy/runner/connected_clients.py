@@ -11,11 +11,13 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
 from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.measure.long_work import telling_time
 from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.runner.native_choice import check_python_allowed, not_native
+from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.native_path import NativePath
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
 __all__ = ["ConnectedClients", "connected_clients"]
+
+_QUIET_S = 5.0
 
 
 @dataclass(slots=True)
@@ -71,6 +75,7 @@ async def connected_clients(
     path: NativePath | None,
     stop: StopSignal,
     sinks: Sinks,
+    say: Callable[[str], None],
     *,
     draws: bool = True,
 ) -> AsyncIterator[ConnectedClients]:
@@ -78,10 +83,11 @@ async def connected_clients(
     clients = ConnectedClients(plan, workload, driver, path, stop)
     reason = not_native(driver, workload, plan)
     async with AsyncExitStack() as stack:
-        if path is not None and not reason:
-            reason = await _connect_engine(clients, path, sinks, stack, draws=draws)
-        if clients.engine is None:
-            await clients.use_python(reason)
+        with telling_time(say, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S):
+            if path is not None and not reason:
+                reason = await _connect_engine(clients, path, sinks, stack, draws=draws)
+            if clients.engine is None:
+                await clients.use_python(reason)
         yield clients
 
 

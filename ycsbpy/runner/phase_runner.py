@@ -38,6 +38,7 @@ class PhaseOrder:
     observer: Observer = field(default_factory=Silent)
     sinks: Sinks = field(default_factory=Sinks)
     start: CommonStart | None = None
+    say: Callable[[str], None] = lambda _: None
 
     def with_observer(self, observer: Observer) -> PhaseOrder:
         """The same order with one more observer."""
@@ -63,4 +64,5 @@ async def run_here(order: PhaseOrder) -> Summary:
         observer=order.observer,
         sinks=order.sinks,
         start=order.start,
+        say=order.say,
     )

@@ -39,7 +39,7 @@ from ycsbpy.runner.stop import StopSignal
 from ycsbpy.runner.threads import run_threads
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy.clock import Clock
     from ycsbpy.measure.call_counts import CallCounts
@@ -69,6 +69,7 @@ async def run_phase(
     observer: Observer | None = None,
     sinks: Sinks | None = None,
     start: CommonStart | None = None,
+    say: Callable[[str], None] = lambda _: None,
 ) -> Summary:
     """Run a phase until its operations are done, its time is over, or ``stop`` is requested. Return the summary.
 
@@ -84,7 +85,7 @@ async def run_phase(
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(logging_to(connection_log()))
         path = native_path_of(unwrapped(driver))
-        clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks))
+        clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks, say))
         engine = clients.engine
         counting = engine or await clients.serving_engine()
         collect_as_usual()
@@ -98,10 +99,12 @@ async def run_phase(
     return summary
 
 
-async def try_clients(plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal) -> None:
+async def try_clients(
+    plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, say: Callable[[str], None]
+) -> None:
     """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
     path = native_path_of(unwrapped(driver))
-    async with connected_clients(plan, workload, driver, path, stop, Sinks(), draws=False) as clients:
+    async with connected_clients(plan, workload, driver, path, stop, Sinks(), say, draws=False) as clients:
         if clients.engine is not None:
             await clients.engine.close()
 
@@ -165,6 +168,7 @@ class _PhaseRun:
             sinks=(*sinks.windows, *followers),
             inner=state.inner_recorder,
             names=state.workload.kind_names,
+            keeps_all_windows=not sinks.keeps_time_line,
         )
 
     async def run(self) -> Summary:

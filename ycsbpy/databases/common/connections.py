@@ -12,6 +12,7 @@ from ycsbpy.databases.common.renewals import Renewals
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.errors import ClusterError
+from ycsbpy.processes.shared_limits import max_logins
 
 __all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
 
@@ -19,8 +20,6 @@ C = TypeVar("C")
 
 _LEAST_POOL = 8
 """The connections for calls outside of a phase, such as those of ``verify data``."""
-_OPENED_AT_ONCE = 16
-"""More would overflow the server's queue of new connections."""
 
 
 def one_line(error: BaseException) -> str:
@@ -141,6 +140,7 @@ class Pool(Connections[C]):
         self._not_replaced: list[str] = []
         """The server of each lost connection, until a new one takes its place."""
         self._connecting = 0
+        self._logins = asyncio.Semaphore(max_logins())
         self._waiting: deque[asyncio.Future[C | None]] = deque()
         """Each gets a connection, or ``None`` and a place in ``_connecting``. So no later call can overtake it."""
 
@@ -153,7 +153,7 @@ class Pool(Connections[C]):
         size, before = self.size, len(self)
         self.size = max(size, count)
         while (missing := count - len(self) - self._connecting) > 0:
-            some = min(missing, _OPENED_AT_ONCE)
+            some = min(missing, max_logins())
             errors = await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True)
             if error := next(filter(None, errors), None):
                 reason = str(error)
@@ -212,7 +212,8 @@ class Pool(Connections[C]):
         """Make a connection on a place in ``_connecting``."""
         rounds_before = self.connector.renewals.rounds
         try:
-            connection = await self.connector.connected()
+            async with self._logins:
+                connection = await self.connector.connected()
         except BaseException:
             self._connecting -= 1
             self._offer_place()

@@ -15,6 +15,7 @@ from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.drivers.native_path import NativeEngine, NeedsPythonError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.open_files import raise_file_limit
+from ycsbpy.processes.shared_limits import max_logins
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
 
 __all__ = ["EngineConnections"]
 
-_OPENED_AT_ONCE = 16
-"""More would overflow the server's queue of new connections."""
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 
 
@@ -81,7 +80,8 @@ class EngineConnections(NativeEngine):
         self._slots: list[_Slot] = []
         self._pools: set[int] = set()
         """Those whose lost connections are made again."""
-        self._at_once = asyncio.Semaphore(_OPENED_AT_ONCE)
+        self._max_logins = max_logins()
+        self._at_once = asyncio.Semaphore(self._max_logins)
         self._opening: asyncio.Task[None] | None = None
         self._is_cancelled = False
 
@@ -152,8 +152,8 @@ class EngineConnections(NativeEngine):
         self._add_pools(self._server.pool_sizes(self.clients, self.threads))
         failure: BaseException | None = None
         slots = list(self._slots)
-        for first in range(0, len(slots), _OPENED_AT_ONCE):
-            some = slots[first : first + _OPENED_AT_ONCE]
+        for first in range(0, len(slots), self._max_logins):
+            some = slots[first : first + self._max_logins]
             for error in filter(None, await asyncio.gather(*map(self._make, some), return_exceptions=True)):
                 failure = failure or error
                 if not isinstance(error, ClusterError):

@@ -13,7 +13,7 @@ from ycsbpy.databases.common.renewals import Renewals
 from ycsbpy.drivers.native_path import NativePath
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.processes.cpus import usable_cpus
+from ycsbpy.processes.shared_limits import max_engine_threads
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -67,7 +67,7 @@ class ServerPath(NativePath):
 
     def threads(self, clients: int) -> int:
         """How many threads the engine has, unless the user says so."""
-        return max(1, min(usable_cpus(), clients // _CLIENTS_PER_THREAD))
+        return max(1, min(max_engine_threads(), clients // _CLIENTS_PER_THREAD))
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         """The connections of each pool. Threads get blocks of consecutive numbers, and each gets at least one."""

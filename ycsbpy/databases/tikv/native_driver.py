@@ -19,7 +19,7 @@ from ycsbpy.drivers import access as contract
 from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork, RecordForm
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
-from ycsbpy.processes.cpus import usable_cpus
+from ycsbpy.processes.shared_limits import max_engine_threads
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -99,7 +99,7 @@ class TikvNativeDriver(TikvPythonDriver):
     @property
     def threads(self) -> int:
         """The maximum number of OS threads of the engine."""
-        return self.settings.native_threads or usable_cpus()
+        return self.settings.native_threads or max_engine_threads()
 
     @property
     def tls(self) -> tuple[bytes, bytes, bytes]:

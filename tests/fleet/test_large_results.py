@@ -1,0 +1,61 @@
+"""The result of many workers and many windows is short, and cheap to make."""
+
+from dataclasses import replace
+
+import pytest
+import reportkit
+
+from ycsbpy.config.shard import Shard
+from ycsbpy.diagnosis.conclusion import diagnose
+from ycsbpy.fleet.merge import merge_shards
+from ycsbpy.measure.collector import Collector
+from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.summary import ClientLoad, LoadGenerator
+from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.windows import Window, WindowLog
+from ycsbpy.observe.events import with_recovery
+from ycsbpy.report.details import details
+from ycsbpy.report.screen import Result, as_text
+
+
+@pytest.mark.parametrize(
+    ("clients", "change", "stands_out"),
+    [
+        (48, {"throughput": 900}, False),
+        (48, {"throughput": 500}, True),
+        (47, {"throughput": 500}, False),
+        (48, {"load": ClientLoad(1, 1.0, 0.0)}, True),
+    ],
+)
+def test_only_a_worker_that_stands_out_has_its_own_line(clients, change, stands_out):
+    *others, last = (LoadGenerator(f"{number}/24", "host", 1000, 0.5) for number in range(24))
+    summary = replace(reportkit.summary(10), clients=clients, load_generators=(*others, replace(last, **change)))
+    lines = [text.split()[0] for title, text in details(summary) if title.startswith("Shard")]
+    assert lines == ["24", *["23/24"] * stands_out]
+
+
+def test_warnings_that_differ_only_in_counts_become_one():
+    texts = ["3 to 10.0.0.1:4000 broke", "1,200 to 10.0.0.1:4000 broke", "3 to 10.0.0.1:4001 broke"]
+    documents = {
+        Shard(number, 3): replace(
+            reportkit.document(3), phases=(), problems=(make_problem(Kind.CONNECTIONS_LOST, text),)
+        )
+        for number, text in enumerate(texts)
+    }
+    assert [problem.text.split()[1] for problem in merge_shards(documents).problems] == ["0/3:", "2/3:"]
+
+
+def test_a_worker_keeps_a_constant_number_of_windows():
+    collector = Collector([], 0, paced=False, keeps_all_windows=False)
+    for now_ns in range(1, 201):
+        collector.take(now_ns)
+    assert [window.end_ns for window in collector.windows] == [*range(1, 61), 199, 200]
+
+
+def test_a_result_reads_only_a_few_windows_of_an_indexed_log(monkeypatch):
+    summary = reportkit.summary(120)
+    summary, read, from_json = replace(summary, windows=WindowLog(summary.windows)), [], Window.from_json
+    index_of(summary.windows)
+    monkeypatch.setattr(Window, "from_json", lambda data: read.append(data) or from_json(data))
+    assert "Recovery" in as_text(Result(with_recovery(replace(summary, diagnosis=diagnose(summary)), ())))
+    assert len(read) < 30

@@ -1,0 +1,77 @@
+"""The few figures of each window that a result needs, kept in memory.
+
+Reading the windows of three days from their file takes seconds each time. So a phase updates the index while it runs.
+"""
+
+from __future__ import annotations
+
+from array import array
+from itertools import repeat
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.windows import WindowLog, added
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.measure.windows import StoreWindow, Window
+
+__all__ = ["FAILURES", "WindowIndex", "has_answers", "index_of"]
+
+FAILURES = ("-FAILED", "-UNKNOWN")
+_NO_LATENCY = -1
+
+
+def has_answers(window: Window) -> bool:
+    """Whether an operation ended in a window without failing."""
+    return any(part.count and not name.endswith(FAILURES) for name, part in window.series.items())
+
+
+class WindowIndex:
+    """Each array has one entry per window. ``failed``, ``unknown`` and ``stores`` are the sums of all windows."""
+
+    def __init__(self) -> None:
+        self.starts_ns, self.ends_ns, self.successes = array("q"), array("q"), array("d")
+        self.has_answers, self.has_failures = bytearray(), bytearray()
+        self.failed = self.unknown = 0
+        self.stores: dict[int, StoreWindow] = {}
+        self._p99_ns: dict[tuple[str, bool], array[int]] = {}
+
+    def add(self, window: Window) -> None:
+        successes = 0
+        for name, part in window.series.items():
+            if name.endswith("-FAILED"):
+                self.failed += part.count
+            elif name.endswith("-UNKNOWN"):
+                self.unknown += part.count
+            elif is_successful(name):
+                successes += part.count
+                for service in (False, True):
+                    if (latencies := part.latencies(service=service)).total:
+                        self._padded_p99(name, service=service).append(latencies.value_at_percentile(99))
+        self.starts_ns.append(window.start_ns)
+        self.ends_ns.append(window.end_ns)
+        self.successes.append(successes)
+        self.has_answers.append(has_answers(window))
+        self.has_failures.append(any(name.endswith(FAILURES) for name in window.series))
+        self.stores = added((self.stores, window.stores))
+
+    def p99_ns(self, name: str, *, service: bool) -> list[int | None]:
+        """The p99 of a successful series in each window; ``None`` for a window without that series."""
+        return [None if value == _NO_LATENCY else value for value in self._padded_p99(name, service=service)]
+
+    def _padded_p99(self, name: str, *, service: bool) -> array[int]:
+        values = self._p99_ns.setdefault((name, service), array("q"))
+        values.extend(repeat(_NO_LATENCY, len(self.ends_ns) - len(values)))
+        return values
+
+
+def index_of(windows: Sequence[Window]) -> WindowIndex:
+    """Return the index of these windows. A ``WindowLog`` keeps its index, so only its new windows are read."""
+    index = WindowIndex()
+    if isinstance(windows, WindowLog):
+        index = vars(windows).setdefault("_index", index)
+    for number in range(len(index.ends_ns), len(windows)):
+        index.add(windows[number])
+    return index
