@@ -350,6 +350,7 @@ class _PhaseRun:
             calls={**state.call_counts(), **self._calls_in_engine},
             records_by_kind=self._records_by_kind(),
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
+            tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._where,
             why_python=self._connected.why_python if self._connected.path else "",
         )

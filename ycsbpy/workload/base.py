@@ -72,6 +72,8 @@ class Workload(ABC):
     """The steps of a load that forms its own blocks."""
     _ycsbpy_sql_scenario: str = ""
     """The name of a scenario whose ``own_calls`` go to an SQL server."""
+    _ycsbpy_tpmc_operation: str = ""
+    """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_draws_late: bool = False
     """Whether clients in Python draw an operation only when it begins, instead of before they wait for its time.
     This cannot be combined with ``key_order``."""
