@@ -310,7 +310,8 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--give-up-after",
         cls=SharedOption,
         metavar="TIME",
-        help="Stop after this time without a successful operation; 0 for never. [default: 60]",
+        help="Stop after this time without a successful operation; 0 for never. [default: 60; 10m once a load "
+        "has made progress]",
     )
     @click.option(
         "--no-diagnosis",
