@@ -31,6 +31,7 @@ from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.sql_throughput import queries
 from ycsbpy.measure.stage_figures import StageFigures, stage_figures
+from ycsbpy.measure.window_index import index_of
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
@@ -404,15 +405,9 @@ class Summary:
         return notebook.html(self)
 
     def _p99_over_time(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
-        values: dict[str, list[int | None]] = {name: [] for name in names}
-        previous_seconds = last_seconds = 0.0
-        for window in self.windows:
-            previous_seconds, last_seconds = last_seconds, window.seconds
-            for name in names:
-                series = window.get(name)
-                latencies = series.latencies(service=service) if series else None
-                values[name].append(latencies.value_at_percentile(99) if latencies and latencies.total else None)
-        if last_seconds < previous_seconds / 2:  # the last window is too short
+        index, last = index_of(self.windows), self.windows[-2:]
+        values = {name: index.p99_ns(name, service=service) for name in names}
+        if last and last[-1].seconds < last[0].seconds / 2:  # the last window is too short
             for each in values.values():
                 each[-2:] = over_time(each[-2:], 1)
         return {name: tuple(each) for name, each in values.items()}
