@@ -48,6 +48,8 @@ class Table:
         """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
         self.is_lost = False
         """Whether the table was dropped or replaced while this command used it. No further note is written then."""
+        self.is_read_only = False
+        """Whether a run has found the server read-only. A further attempt to write would look like a failover."""
         self.read_log: Callable[[str], Awaitable[LoadLog | None]] | None = None
         """Set if the table is loaded in blocks."""
         self.was_empty = False
@@ -88,6 +90,8 @@ class Table:
 
     async def write(self, name: str, text: str) -> str:
         """Store a note within a few seconds. Return why that failed, or an empty string."""
+        if self.is_read_only:
+            return "the server is read-only"
         try:
             async with asyncio.timeout(_WRITE_S):
                 if self.keeps_notes and not self.is_lost:
@@ -100,6 +104,8 @@ class Table:
 
     async def delete(self, *names: str) -> None:
         """Delete notes, if the database answers within a few seconds."""
+        if self.is_read_only:
+            return
         with suppress(TimeoutError):
             async with asyncio.timeout(_DELETE_S):
                 await asyncio.gather(*map(self._delete, names))
