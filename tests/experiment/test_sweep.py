@@ -130,3 +130,21 @@ def test_the_databases_take_turns_before_other_values_change() -> None:
 def test_several_databases_get_the_flag_that_compares_them(databases) -> None:
     result = CliRunner().invoke(app, f"sweep {databases} -P workloada --dry-run")
     assert (result.exit_code, "--vary database=" in result.output, "hunter2" in result.output) == (2, True, False)
+
+
+@pytest.mark.parametrize(
+    ("flags", "line"),
+    [
+        ("-P tpcb --vary mysql.port=1,2 --vary threads=1,2", "12 loads of 9 records; --reload never needs only 2"),
+        ("-P tpcb --vary threads=1,2 --reload never", "1 load of 9 records"),
+        ("-P oltp --vary test=insert,read_only", "4 loads of 9 records; --reload never needs only 1"),
+        ("-P oltp --vary tables=1,2", "3 loads of 9 records, 3 loads of 18 records"),
+        ("-P oltp --vary mysql.session.tidb_txn_mode=optimistic,pessimistic", "1 load of 9 records"),
+        ("-P oltp --vary mysql.session.default_storage_engine=InnoDB,Aria", "6 loads of 9 records"),
+        ("-P workloada --vary tidb.cluster_index=true,false", "2 loads of 9 records"),
+    ],
+)
+def test_the_plan_has_the_loads(flags, line) -> None:
+    assert (
+        line in CliRunner().invoke(command, f"mysql {flags} -p recordcount=9 --repeat 3 --dry-run").output.splitlines()
+    )

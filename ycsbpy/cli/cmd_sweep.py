@@ -15,6 +15,7 @@ from ycsbpy.cli.options import FILE, bench_options, pre_split_option, warmup_opt
 from ycsbpy.cli.signals import end_at_once
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.config.masking import safe_text
+from ycsbpy.experiment.data_plan import DataPlan
 from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
@@ -131,7 +132,8 @@ def sweep(
     plan = Plan.of(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
     folder = Path(out) if out else default_folder(plan)
     if dry_run:
-        echo.show("\n".join(plan.lines(Folder(folder, plan).left)))
+        found = Folder(folder, plan)
+        echo.show("\n".join([*plan.lines(found.left), *DataPlan(plan, found.state).lines(found.left)]))
         return
     printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), JobLoop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):

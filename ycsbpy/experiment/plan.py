@@ -28,12 +28,14 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.ops import Phase
 from ycsbpy.report.variants import WORKLOAD, name_of
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
 from ycsbpy.scenario.workers_property import WORKERS, workers_of
 from ycsbpy.tables.description import description_of
+from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted, seconds
 
 if TYPE_CHECKING:
@@ -49,8 +51,18 @@ RELOADS = ("changed", "always", "never")
 _SUITE = ("a", "b", "c", "f", "d", "e")
 """The workloads that insert come last, so that the others share a table."""
 _DATABASE, _FILE, _ENV = "database", "file", "env."
-_ADDRESS = (".host", ".hostaddr", ".port", ".socket", ".url", ".db")
+_ADDRESS = (".host", ".hostaddr", ".port", ".socket", ".url", ".db", ".addr", ".instances", ".endpoints")
 _SESSION = "mysql.session."
+_OF_CONNECTIONS = re.compile(
+    r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
+)
+"""Variants that differ only in these properties share a table, unless the setting is one of ``_OF_LAYOUT``."""
+_OF_LAYOUT = re.compile(
+    r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
+    r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
+)
+"""Settings that may decide where or how a load stores its rows."""
+_KEEP_THE_SIZE = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
 _ALIASES = {
     "db": _DATABASE,
     "threads": "threadcount",
@@ -139,10 +151,71 @@ class Case:
         values = self.config.everything()
         return [values.get(entry.name, "").partition("?")[0] for entry in properties if entry.name.endswith(_ADDRESS)]
 
+    @cached_property
+    def table_settings(self) -> list[str]:
+        """The part of ``server`` that may lead to another table."""
+        if not self.server:
+            return []
+        names = tuple(entry.name.rstrip("*") for entry in driver_properties(self.database))
+        settings = [f"{name}={value}" for name, value in self.settings.items() if name.startswith(names)]
+        return [
+            self.database,
+            *(each for each in settings if not _OF_CONNECTIONS.match(each) or _OF_LAYOUT.search(each)),
+        ]
+
     @property
+    def layout(self) -> list[str]:
+        return list(filter(_OF_LAYOUT.search, self.table_settings))
+
+    @property
+    def env(self) -> list[str]:
+        """The values that only ``--before`` gets."""
+        return [text for name, text in self.values.items() if name.startswith(_ENV)]
+
+    @cached_property
     def has_tables(self) -> bool:
         """Whether the sweep can load and drop tables in its database."""
         return database_of(self.database, self.job.config).capabilities.has_catalog
+
+    @cached_property
+    def table_names(self) -> set[str]:
+        """The tables that the statements of a scenario name, whatever ``table`` is."""
+        return set(life_of(self.config).tables)
+
+    @property
+    def has_external_tables(self) -> bool:
+        """Whether the tables are those of an application or another tool, which a sweep never loads or drops."""
+        return bool(self.table_names) and not self.job.workload.needs_load
+
+    @cached_property
+    def has_unnamed_tables(self) -> bool:
+        """Whether a scenario's schema may create tables, although it has no ``tables=``."""
+        if self.table_names or not life_of(self.config).has_schema:
+            return False
+        return database_of(self.database, self.config).capabilities.own_tables is not None
+
+    def may_share_names(self, other: Case) -> bool:
+        """Whether the loads of two variants cannot exist in one database at the same time."""
+        return bool(self.table_names & other.table_names) or (self.has_unnamed_tables and other.has_unnamed_tables)
+
+    @property
+    def shrinking_operations(self) -> list[str]:
+        """The operations of its runs that delete rows which later runs need."""
+        declared = self.config.scenario._traits.shrinking if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
+        return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
+
+    @cached_property
+    def may_change_size(self) -> bool:
+        """Whether a run may add or remove records. A scenario does, unless it declares otherwise."""
+        operations = set(self.job.workload.operation_names(Phase.RUN))
+        if not isinstance(self.config, ScenarioConfig):
+            return not operations <= _KEEP_THE_SIZE
+        growing = self.config.scenario._traits.growing  # noqa: SLF001  hidden from users
+        return growing is None or bool(operations.intersection(growing) or self.shrinking_operations)
+
+    def spoils_table(self, reload: str) -> bool:
+        """Whether the next run after this variant needs a fresh table."""
+        return reload == "always" or (reload == "changed" and self.may_change_size)
 
     @property
     def seconds(self) -> float | None:
@@ -327,7 +400,7 @@ def _settings(case: Case) -> str:
     """All real values of a variant. Never show or store this."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
-    return ascii((case.database, values, {name: text for name, text in case.values.items() if name.startswith(_ENV)}))
+    return ascii((case.database, values, case.env))
 
 
 def _undescribed(config: Config) -> tuple[object, ...]:

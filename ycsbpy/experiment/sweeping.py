@@ -20,6 +20,7 @@ from ycsbpy.experiment.clusters import Clusters
 from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
 from ycsbpy.fleet.workers import check_scheduler, on_workers
+from ycsbpy.jobs.database import database_of
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.measure.problems import Cause, Kind, make_problem
 from ycsbpy.report.capacity_curve import answer
@@ -80,14 +81,15 @@ class _Sweep:
     async def perform(self, *, is_temporary: bool) -> None:
         await self._stop.unless_requested(self._begin())
         left, total, began = self._folder.left, len(self._plan.runs), time.monotonic()
-        last_use = {self._tables.key[run.case]: run for run in left}
+        last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.key
         for done, run in enumerate(left):
             if self._stop.reason or not (self._may_work or self._has_report):
                 break
             rest = f" (about {seconds((time.monotonic() - began) / done * (len(left) - done))} left)" if done else ""
             self._say(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
             await self._run(run)
-            if last_use[self._tables.key[run.case]] is run and not self._stop.reason:
+            is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
+            if not is_needed and not self._stop.reason:
                 await self._drop(run.case)
         for case in self._tables.users.values():
             if is_temporary or not self._stop.reason or self._clusters.ends_with_sweep(case):
@@ -96,10 +98,9 @@ class _Sweep:
     async def _begin(self) -> None:
         await check_scheduler(self._options.workers)
         await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
-        for case in self._tables.users.values():
-            if case.has_tables and not self._options.before:
-                with suppress(ClusterError):  # its runs will fail, and the others go on
-                    await asyncio.to_thread(self._tables.check, case, self._clusters.config(case))
+        await asyncio.to_thread(self._tables.data.survey, self._clusters.config)
+        for line in self._tables.data.lines(self._folder.left):
+            self._say(line)
         with suppress(ClusterError):  # the end of the sweep names the tables that stay
             await self._tables.drop_earlier(self._clusters.config)
         self._folder.save()
@@ -142,6 +143,8 @@ class _Sweep:
             await self._stop.unless_requested(run_before(options.before, run, pd, options.before_timeout))
         if not self._stop.reason and case.has_tables:
             config = await self._tables.prepared(case, config)
+        elif not database_of(case.database, config).capabilities.keeps_data:  # each of its runs loads
+            config = self._tables.data.sized(case, config)
         if self._stop.reason:
             return None
         if case.shown and not config.was_set("label"):

@@ -1,0 +1,228 @@
+"""Plans the data of all variants of a sweep together, so that all servers do the same work.
+
+Variants that need the same records form a *group*. A group has the same size of data on each server, and the same rule
+for reloads. This module only reads from the servers; ``tables.py`` loads and drops.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.config.property_class import Section
+from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
+from ycsbpy.experiment.plan import checksum
+from ycsbpy.experiment.users_data import UsersData, check_names_are_free, find_users_data
+from ycsbpy.jobs.job import Job
+from ycsbpy.ops import Phase
+from ycsbpy.report.comparable import DATA_SIZE
+from ycsbpy.report.measured import differing
+from ycsbpy.report.variants import name_of
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.model_identity import CHECKSUM
+from ycsbpy.tables.description import Description
+from ycsbpy.wording import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.experiment.plan import Case, Plan, Run
+    from ycsbpy.report.sweep_state import SweepState
+
+__all__ = ["USERS_TABLES", "DataPlan", "for_load"]
+
+USERS_TABLES = "your tables"
+"""The origin of the properties that follow from the user's data."""
+_TIKV_LOCATION = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
+_ALSO_FOR_LOADS = ("presplit", "giveupafter", "core_workload_insertion")
+_LOADERS = "64"
+
+
+class DataPlan:
+    """Decides for each variant whether it uses the user's tables or the sweep's own, and which size they have."""
+
+    def __init__(self, plan: Plan, state: SweepState) -> None:
+        self._plan, self._reload, self._state = plan, plan.options.reload, state
+        records = {case: _records(case.config) for case in plan.cases}
+        self._has_one_size = all(each == records[plan.cases[0]] for each in records.values())
+        self.key = {case: checksum(records[case], _location(case)) for case in plan.cases}
+        """Variants with the same key share the sweep's own table."""
+        self.group = {
+            case: checksum(records[case], records[case][0].given, case.config.text("table")) for case in records
+        }
+        first: dict[object, Case] = {}
+        self._server = {case: first.setdefault((self.group[case], self.key[case], *case.env), case) for case in records}
+        """For each variant, the first one of its group on its server."""
+        self._found: defaultdict[str, dict[Case, UsersData]] = defaultdict(dict)
+        """The user's data, by group and server."""
+        self._sizes: dict[str, dict[str, str]] = {}
+        """For each group, the properties for servers that have no data yet."""
+
+    def survey(self, config_of: Callable[[Case], Config]) -> None:
+        """Find the user's data on all servers. Raises ``UsageError`` if the variants would do different work."""
+        servers = [case for case in dict.fromkeys(self._server.values()) if case.has_tables]
+        has_before = bool(self._plan.options.before)
+        for case in servers:
+            if case.has_external_tables:
+                self._check_deletes(case)
+            with suppress(YcsbpyError if has_before else ClusterError):  # its runs look again
+                self._find(case, config_of(case))
+        if has_before:  # that command may replace the data
+            self._found.clear()
+        for case in (case for found in self._found.values() for case in found):
+            self._check_sizes(case)
+            self._check_reloads(case)
+            self._check_load(case, self.sized(case, config_of(case)))
+
+    def refresh(self, case: Case, config: Config) -> None:
+        """Find the user's data before a run, if the survey could not. Raises ``YcsbpyError``."""
+        if self._plan.options.before or self._server[case] not in self._found[self.group[case]]:
+            self._find(case, config)
+            self._check_reloads(case)
+
+    def sized(self, case: Case, config: Config) -> Config:
+        """Take the properties that the user has not set from the user's data, on this server or else on another."""
+        values = self._users_data(case).properties
+        for name, text in (self._sizes.get(self.group[case], {}) if values is None else values).items():
+            config = config.with_value(name, text, USERS_TABLES)
+        return config
+
+    def uses_users_tables(self, case: Case) -> bool:
+        """An old table must not compete with new ones, so the user's table is used on all servers or on none. Only
+        tables with fixed names leave no such choice."""
+        found = self._users_data(case)
+        if case.has_external_tables or (found.fits and found.has_fixed_names):
+            return True
+        all_fit = found.fits and all(each.fits for each in self._found[self.group[case]].values())
+        return all_fit and not (case.may_change_size or self._reload == "always")
+
+    def lines(self, runs: Sequence[Run]) -> Iterator[str]:
+        """Describe the loads that these runs need."""
+        cases = [run.case for run in runs if run.case.has_tables and run.case.job.workload.operation_names(Phase.LOAD)]
+        cases = [case for case in cases if not self.uses_users_tables(case)]
+        if not (loads := self._loads(cases, self._reload)):
+            return
+        sizes: Counter[int] = Counter()
+        for case, count in loads.items():
+            sizes[_records_of_load(self.sized(case, case.config))] += count
+        texts = (
+            f"{counted(count, 'load')} of {size:,} records" if size else counted(count, "load")
+            for size, count in sizes.items()
+        )
+        text = ", ".join(texts)
+        if (fewer := self._loads(cases, "never").total()) < loads.total():
+            text += f"; --reload never needs only {fewer}"
+        yield text
+        if not any(self._found.values()):
+            yield "  tables that you have loaded may replace these loads, or set their size"
+
+    def _loads(self, cases: Sequence[Case], reload: str) -> Counter[Case]:
+        """How often each variant needs a load, if they run in this order."""
+        loads: Counter[Case] = Counter()
+        tables = self._state.tables
+        ready = {key: case for case, key in self.key.items() if key in tables and tables[key].state == "ready"}
+        for case in cases:
+            if self.key[case] not in ready:
+                loads[case] += 1
+                ready = {
+                    key: other
+                    for key, other in ready.items()
+                    if not (case.may_share_names(other) and other.address == case.address)
+                }
+                ready[self.key[case]] = case
+            if case.spoils_table(reload):
+                del ready[self.key[case]]
+        return loads
+
+    def _find(self, case: Case, config: Config) -> None:
+        found = find_users_data(case, config, self._state)
+        self._found[self.group[case]][self._server[case]] = found._replace(fits=found.fits and self._has_one_size)
+        if found.properties is not None:
+            self._sizes.setdefault(self.group[case], found.properties)
+
+    def _users_data(self, case: Case) -> UsersData:
+        return self._found[self.group[case]].get(self._server[case], UsersData())
+
+    def _check_sizes(self, case: Case) -> None:
+        """Refuse a server whose data have another size than those of the first server."""
+        found = self._found[self.group[case]]
+        pair = next(each for each in (*found, case) if found[each].properties is not None or each is case), case
+        settings = [self.sized(each, each.config).everything() for each in pair]
+        taken = {name for each in pair for name in found[each].properties or ()}
+        taken -= PROPERTY_TABLE.keys() - DATA_SIZE
+        if isinstance(case.config, ScenarioConfig):  # the result warns of the loads of earlier releases
+            taken -= case.config.added_table_properties().keys()
+        if names := [name for name in differing(settings) if name in taken]:
+            sizes = [name_of({name: values[name] for name in names}) for values in settings]
+            first, second = _names(*pair)
+            remedy = "load them alike, or run ycsbpy drop on one of them"
+            if case.has_external_tables or not found[case].has_fixed_names:
+                remedy = f"load them alike, or set {' and '.join(names)} with -p"
+            raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
+
+    def _check_reloads(self, case: Case) -> None:
+        """Refuse to compare the user's growing tables on one server with fresh ones on another."""
+        found = self._found[self.group[case]]
+        kept = [server for server, data in found.items() if data.fits and data.has_fixed_names]
+        fresh = [server for server in found if server not in kept]
+        group = (each for each in self.group if self.group[each] == self.group[case])
+        if kept and fresh and (self._reload == "always" or any(each.may_change_size for each in group)):
+            first, second = _names(kept[0], fresh[0])
+            raise UsageError(
+                f"your tables on {first} would keep the changes of all runs, but {second} would get fresh ones; run "
+                "ycsbpy drop with this scenario on the former, or load all servers anew"
+            )
+
+    def _check_load(self, case: Case, config: Config) -> None:
+        """Refuse a load whose size is unknown or whose tables exist, and runs that need a reload but cannot get one."""
+        if self._users_data(case).fits or case.has_external_tables:
+            if self._users_data(case).has_fixed_names:
+                self._check_deletes(case)
+            return
+        if not self._state.tables:
+            check_names_are_free(case, config)
+        if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
+            Job.of("load", case.database, for_load(config))
+
+    def _check_deletes(self, case: Case) -> None:
+        """Refuse runs after one that deletes rows from the user's tables. Missing rows would make those runs faster."""
+        cases = [run.case for run in self._plan.runs if run.case.address == case.address]
+        earlier = [each for each in cases if case.may_share_names(each)][:-1]
+        names = [name for each in earlier for name in each.shrinking_operations]
+        if names and self._reload != "never" and not self._plan.options.before:
+            raise UsageError(
+                f"the test {names[0]} would remove rows that later runs need, and a sweep does not reload your tables; "
+                f"run {names[0]} once and last, let the sweep load its own tables, or accept this with --reload never"
+            )
+
+
+def _records_of_load(config: Config) -> int:
+    """How many records a load writes."""
+    if isinstance(config, ScenarioConfig):
+        return sum(len(step.numbers) for step in config.numbered_steps())
+    return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
+
+
+def for_load(config: Config) -> Config:
+    """A load is not measured, and has none of the run's limits."""
+    of_runs = (name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT))
+    config = config.without(*(name for name in of_runs if not name.startswith(_ALSO_FOR_LOADS)))
+    return config.with_value("threadcount", _LOADERS, "the sweep").with_value("diagnosis", "false", "the sweep")
+
+
+def _names(*cases: Case) -> list[str]:
+    """Name variants by the values in which they differ."""
+    names = differing([case.shown for case in cases])
+    return [name_of({name: case.shown[name] for name in names}) for case in cases]
+
+
+def _location(case: Case) -> list[object]:
+    return [*map(case.config.value, (*_TIKV_LOCATION, "table")), *case.table_settings]
+
+
+def _records(config: Config) -> tuple[Description, object, object]:
+    """All that decides what a load writes."""
+    return Description.of(config), config.value("presplit"), config.everything().get(CHECKSUM)

@@ -1,0 +1,108 @@
+"""Finds the data that a server has before a sweep loads any."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.jobs.existing_table import ask, described, is_empty, stored_description
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.tables.created_note import CreatedNote
+from ycsbpy.tables.description import CREATED, Description, is_explicit
+from ycsbpy.tables.which_life import life_of
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.experiment.plan import Case
+    from ycsbpy.report.sweep_state import SweepState
+    from ycsbpy.tables.table import Table
+
+__all__ = ["UsersData", "check_names_are_free", "find_users_data", "has_table"]
+
+
+class UsersData(NamedTuple):
+    """The tables that ``run`` would use for a variant."""
+
+    properties: dict[str, str] | None = None
+    """The values that their manifest or their size adds to the user's settings; ``None`` if neither is known."""
+    fits: bool = False
+    """Whether they have the records that the variant needs."""
+    has_fixed_names: bool = False
+    """Whether the scenario's statements name them, so that the sweep cannot load a second copy."""
+
+
+def find_users_data(case: Case, config: Config, state: SweepState) -> UsersData:
+    """Read from the variant's server. Raises ``YcsbpyError``."""
+    database = case.database
+    if case.has_external_tables:
+        return UsersData(_changes(config, described(database, config)), fits=True, has_fixed_names=True)
+    stored, properties = stored_description(database, config), None
+    if stored is not None and stored.applies_to(config):
+        completed, fits = _complete_by_manifest(stored, config)
+        properties, fits = _changes(config, completed), fits and not is_empty(database, completed)
+    else:
+        fits = stored is None and _needs_no_manifest(case, config, state) and not is_empty(database, config)
+        if fits and case.table_names:
+            properties = _changes(config, described(database, config))
+    return UsersData(properties, fits, bool(case.table_names) or _has_loaded_unnamed(case, config))
+
+
+def check_names_are_free(case: Case, config: Config) -> None:
+    """Raise ``UsageError`` if the tables of a scenario exist, since the sweep cannot give its own ones other names."""
+    existing = "the tables" if _has_loaded_unnamed(case, config) else ""
+    if case.table_names:
+        existing = ask(case.database, config, None, lambda _, table: life_of(config).loaded_tables_text(table), "")
+    if existing:
+        raise UsageError(
+            f"the sweep has to load data of its own, and does not replace {existing} of your load; run ycsbpy drop "
+            "with this scenario first, or use another database"
+        )
+
+
+def _complete_by_manifest(stored: Description, config: Config) -> tuple[Config, bool]:
+    """Take what the user has not set from a manifest, and say whether its table fits."""
+    given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
+    config = stored.taken(config, {**stored.properties, **stored.of_load, **given}, "")
+    wanted = Description.of(config)
+    unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
+    known = {name: text for name, text in wanted.properties.items() if name not in unknown}
+    has_records = known == {**stored.properties, **stored.subset_for(config)}
+    return config, has_records and stored.of_load.items() <= wanted.of_load.items() and not config.was_set("presplit")
+
+
+def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
+    """Whether tables without a manifest are the user's choice, like those from a backup, and no sweep's own."""
+    if not case.table_names:
+        return config.was_set("table") or config.boolean("ignoremanifest")
+    if config.boolean("ignoremanifest"):
+        return not any(has_table(case, config, state.table_name(table)) for table in state.tables.values())
+
+    async def have_no_owner(driver: DriverBase, table: Table) -> bool:
+        if (own_tables := capabilities_of(driver).own_tables) is None:
+            return False
+        notes = {}
+        with suppress(ClusterError):  # a backup may lack the table of the metadata
+            notes = await own_tables(driver).other_notes(table.name, CREATED)
+        parsed = (CreatedNote.parse(text, name) for name, text in notes.items())
+        return not any(note and case.table_names & note.tables.keys() for note in parsed)
+
+    can_find_size = isinstance(config, ScenarioConfig) and config.can_find_size
+    return can_find_size and ask(case.database, config, None, have_no_owner, False)
+
+
+def has_table(case: Case, config: Config, name: str) -> bool:
+    """Whether the variant's server has the metadata of the sweep's table with this name."""
+    return bool(ask(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
+
+
+def _has_loaded_unnamed(case: Case, config: Config) -> bool:
+    if not case.has_unnamed_tables:
+        return False
+    return ask(case.database, config, None, lambda _, table: life_of(config).has_loaded_unnamed(table), False)
+
+
+def _changes(before: Config, after: Config) -> dict[str, str]:
+    return {name: text for name, text in after.everything().items() if after.origin(name) != before.origin(name)}
