@@ -121,6 +121,12 @@ def test_more_throughput_is_faster_and_more_latency_is_slower(figure, verdicts):
     assert [records(one_row(old, each))[1][f"{figure}_verdict"] for each in new] == verdicts
 
 
+def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
+    old, new = ([report(speed) for speed in speeds] for speeds in ((1, 1.02, 0.99), (0.95, 0.96, 0.93)))
+    variants = [Variant({"database": url}, tuple(map(Point.of, runs))) for url, runs in ((OLD, old), (NEW, new))]
+    assert server_changes(variants)[0].change == compare_documents(old, new).rows[0].change
+
+
 def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
     result = one_row(*(scaled(Point.of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
     _, tpmc, p95 = change_table(server_changes(result.variants))

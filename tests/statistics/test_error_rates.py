@@ -11,7 +11,7 @@ import pytest
 
 from ycsbpy.report.server_changes import server_changes
 from ycsbpy.report.variants import Point, Variant
-from ycsbpy.statistics.comparison import BLOCKS, RATE, Range, SharedNoise, average, compare
+from ycsbpy.statistics.comparison import BLOCKS, RATE, Range, average
 
 
 class Noise(NamedTuple):
@@ -108,12 +108,6 @@ def test_the_detectable_drop_and_the_advised_repetitions_hold(rows):
     )
     print(f"{rows} rows: {drop:.1%}, or 5% with {repeat} repetitions, are found in", shares)
     assert all(0.75 <= share <= 0.97 for share in shares)
-
-
-def test_a_sweep_of_one_row_has_the_method_of_compare():
-    rng = random.Random(1)
-    sides = [[run(rng, 0.01) for _ in range(3)] for _ in range(2)]
-    assert compare(*sides, 0.05, shared=SharedNoise([sides])) == compare(*sides, 0.05)
 
 
 def test_a_noisy_row_keeps_its_wide_interval_among_steady_ones():

@@ -8,7 +8,7 @@ from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.report.caveats import different_hits
 from ycsbpy.report.measured import differing
 from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, facts_of, has_changed_statements, name_of
-from ycsbpy.statistics.comparison import RATE, SharedNoise
+from ycsbpy.statistics.comparison import RATE, THROUGHPUT_LEVEL, SharedNoise
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,8 +27,7 @@ __all__ = [
     "without_effect",
 ]
 
-_THROUGHPUT_LEVEL, _LATENCY_LEVEL = 0.02, 0.005
-"""At most 5 % of the reports on equal servers may name a change. The rest is for noise that the model lacks."""
+_LATENCY_LEVEL = 0.005
 _TEST = {"command", WORKLOAD, *PROPORTIONS, "minscanlength", "maxscanlength", "scanlengthdistribution"}
 DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
@@ -91,7 +90,7 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
 
 def level_for_servers(variants: Sequence[Variant], figure: str) -> float:
     """The significance level of one comparison of servers. All comparisons of a figure share one level."""
-    level = _THROUGHPUT_LEVEL if figure in (RATE, "tpmc") else _LATENCY_LEVEL
+    level = THROUGHPUT_LEVEL if figure in (RATE, "tpmc") else _LATENCY_LEVEL
     return level / pairs if (pairs := len(server_pairs(variants))) else LEVEL
 
 

@@ -28,7 +28,7 @@ from ycsbpy.report.model_changes import changed_statements
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.write_cost import different_settings, has_writes, setup_of, unequal_writes
-from ycsbpy.statistics.comparison import NARROW, Speed, compare, level_of
+from ycsbpy.statistics.comparison import NARROW, THROUGHPUT_LEVEL, Speed, compare, level_of
 from ycsbpy.wording import per_second, seconds
 
 if TYPE_CHECKING:
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 __all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_documents", "condition_problems"]
 
 RANKS = (50.0, 99.0, 99.9)
+_LATENCY_LEVEL = 0.02
+"""The latencies that no gate judges share this significance level."""
 _RECOMMENDED_S = 120
 _MOST_RUNS = 30
 _MOST_DIFFERENCES = 12
@@ -180,28 +182,36 @@ def _rows(
         raise UsageError("these files have no operations in common; compare runs of the same workload")
     ranks = sorted({*RANKS, *(condition.rank for condition in conditions if condition.rank)})
     figures = [(TOTAL, None), *((kind, rank) for kind in kinds for rank in ranks)]
-    level = level_of(len(kinds), sum(any(each.concerns(*figure) for each in conditions) for figure in figures))
-    rows = [_rate_row(TOTAL, old, new, level, conditions)]
+    gated = [figure for figure in figures if any(each.concerns(*figure) for each in conditions)]
+    gate_level = rate_level = latency_level = level_of(len(kinds), len(gated))
+    if min(len(old), len(new)) > 1:  # for a single run, stricter levels would only magnify the assumed noise
+        rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_LEVEL
+        latency_level = _LATENCY_LEVEL / len(figures)
+    rows = [_rate_row(TOTAL, old, new, rate_level, conditions)]
     for kind in kinds:
-        sides = [[each.latencies(kind, ranks, level, service=service) for each in side] for side in (old, new)]
+        sides = [[each.latencies(kind, ranks, gate_level, service=service) for each in side] for side in (old, new)]
         for rank in ranks:
             ours, theirs = ([run[rank] for run in side] for side in sides)
-            rows.append(
-                ComparisonRow(
-                    kind, rank, compare(ours, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
-                )
-            )
+            level = gate_level if (kind, rank) in gated else latency_level
+            change = compare(ours, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
+            rows.append(ComparisonRow(kind, rank, change))
     if any(each.kinds != set(kinds) for each in runs):
         return rows, []
     narrow = _smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
-    return rows, list(_overall_rows(old, new, level, narrow, service=service))
+    levels = {name: rate_level if name in TITLES else latency_level for name in OVERALL}
+    return rows, list(_overall_rows(old, new, levels, narrow, service=service))
 
 
 def _overall_rows(
-    old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, narrow: float, *, service: bool
+    old: Sequence[NamedDocument],
+    new: Sequence[NamedDocument],
+    levels: dict[str, float],
+    narrow: float,
+    *,
+    service: bool,
 ) -> Iterator[ComparisonRow]:
-    sides = [[each.overall(level, service=service) for each in side] for side in (old, new)]
-    for name in OVERALL:
+    sides = [[each.overall(levels["p95"], service=service) for each in side] for side in (old, new)]
+    for name, level in levels.items():
         if all(name in run for side in sides for run in side):
             ours, theirs = ([run[name] for run in side] for side in sides)
             yield ComparisonRow(name, None, compare(ours, theirs, level, more_is_faster=name in TITLES, narrow=narrow))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -132,7 +131,7 @@ def interval_text(change: Change) -> str:
 
 def bound_text(*changes: Change) -> str:
     """The size that none of these changes exceeds, by their intervals."""
-    return f"{math.ceil(100 * max(max(-each.low, each.high) for each in changes))}%"
+    return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 
 def verdict_text(change: Change) -> str:

@@ -30,6 +30,7 @@ __all__ = [
     "LEAST_BLOCKS",
     "NARROW",
     "RATE",
+    "THROUGHPUT_LEVEL",
     "UNSTEADY",
     "Change",
     "Counts",
@@ -52,6 +53,9 @@ Figure = str | float
 
 NARROW = 0.1
 """There is "no difference" only if the change is known to be smaller than this share."""
+THROUGHPUT_LEVEL = 0.02
+"""At most 5 % of the reports on equal builds may name a change. The comparisons of throughput share this part of it.
+The rest is for the latencies, and for noise that the model lacks."""
 BLOCKS, LEAST_BLOCKS = 20, 5
 _LEAST_OPERATIONS = 20
 _BURST = 10
@@ -149,8 +153,8 @@ class Change:
 
 
 def level_of(kinds: int, gated: int = 0) -> float:
-    """The probability with which each interval may be wrong, half of it at each end. The kinds of operation share 5 %.
-    So do the slower ends of the ``gated`` figures, which can fail a gate."""
+    """The probability with which each interval of a gate may be wrong, half of it at each end. The kinds of operation
+    share 5 %. So do the slower ends of the ``gated`` figures, which can fail a gate."""
     return 0.05 / max(kinds, gated / 2, 1)
 
 
