@@ -104,6 +104,7 @@ class Deletion:
         self._has_rows = not (stored or named).is_scenario
         self._pattern = None if all_keys or has_own_tables else self._life.key_pattern(of_load=True)
         self._knows_operations = False
+        self._learning = asyncio.Lock()
         self._takes_any = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
         self._may_take_any = stored is not None and stored.is_scenario and not stored.is_shared
@@ -223,23 +224,23 @@ class Deletion:
             first = self._first_chosen
             found = [len(await rows(first[at : at + _ROWS_AT_ONCE])) for at in range(0, len(first), _ROWS_AT_ONCE)]
             raise _FirstKeysCounted(sum(found))
-        result, chosen, others = self.result, list[bytes](), list[bytes]()
+        result = self.result
         if result.deleted:
             self._tell_progress(f"deleted {counted(result.deleted, 'key')} …")
-        if not self._knows_operations and not all(map(self._owns_by_name, keys)):
+        chosen, others = list(keys), list[bytes]()
+        if not self.all_keys and not all(map(self._owns_by_name, keys)):
             await self._learn_operations()
-        for key in keys:
-            if self._owns_by_name(key):
-                chosen.append(key)
-            else:
-                others.append(key)
+            chosen = []
+            for key in keys:
+                (chosen if self._owns_by_name(key) else others).append(key)
         for at in range(0, len(others), _ROWS_AT_ONCE):
             for key, row in (await rows(others[at : at + _ROWS_AT_ONCE])).items():
                 if self._owns(key, row):
                     chosen.append(key)
                 else:
                     result.kept += 1
-                    result.example = result.example or _bytes(self._table.name + self._table.catalog.separator) + key
+                    stored_key = _bytes(self._table.name + self._table.catalog.separator) + key
+                    result.example = min(result.example or stored_key, stored_key)
         if self._presence is not None:
             await self._presence.check()
         result.deleted += len(chosen)
@@ -249,9 +250,11 @@ class Deletion:
     async def _learn_operations(self) -> None:
         """Learn which keys a scenario's operations write. The operations may do more than call the database, so they
         are rehearsed only when an unknown key is met."""
-        self._pattern = await asyncio.to_thread(self._life.key_pattern, of_load=False)
-        self._takes_any = self._may_take_any and self._pattern is None
-        self._knows_operations = True
+        async with self._learning:
+            if not self._knows_operations:
+                self._pattern = await asyncio.to_thread(self._life.key_pattern, of_load=False)
+                self._takes_any = self._may_take_any and self._pattern is None
+                self._knows_operations = True
 
     def _owns_by_name(self, key: bytes) -> bool:
         if self.all_keys or self._records.was_loaded(key):

@@ -48,7 +48,7 @@ def test_tiflash_is_no_store_of_the_client() -> None:
 def test_regions_that_pd_does_not_move_are_told(percentage: int, result: str) -> None:
     """PD does so if stores have reached their limits, for example."""
     pd = Pd(
-        GetRegion=pdpb.GetRegionResponse(region=metapb.Region(id=7), leader=metapb.Peer(id=1)),
+        ScanRegions=pdpb.ScanRegionsResponse(regions=[pdpb.Region(region={"id": 7}, leader={"id": 1})]),
         ScatterRegion=pdpb.ScatterRegionResponse(finished_percentage=percentage),
     )
     line = split_and_scatter(directory_of(pd), b"", [], sleep=lambda _: None)
@@ -57,7 +57,7 @@ def test_regions_that_pd_does_not_move_are_told(percentage: int, result: str) ->
 
 def test_a_region_that_was_too_new_to_be_scattered_is_offered_again() -> None:
     pd = Pd(
-        GetRegion=pdpb.GetRegionResponse(region=metapb.Region(id=7), leader=metapb.Peer(id=1)),
+        ScanRegions=pdpb.ScanRegionsResponse(regions=[pdpb.Region(region={"id": 7}, leader={"id": 1})]),
         ScatterRegion=pdpb.ScatterRegionResponse(failed_regions_id=[7]),
     )
 

@@ -3,15 +3,17 @@
 The keys are read in pages, without their values. Pages whose keys are all to go are deleted as ranges, in one call for
 each Region, because a store removes at once the files that lie wholly inside such a range. This also removes the old
 versions of transactions, which would stay for ever in a cluster without garbage collection. The keys of other pages are
-deleted by name.
+deleted by name. Several Regions are deleted concurrently.
 """
 
 from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
+from collections import deque
 from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.data_kind import is_version
@@ -33,9 +35,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.raw_calls import RawCalls
     from ycsbpy.databases.tikv.region_calls import RegionCalls
 
+    _Choose = Callable[[list[bytes]], Awaitable[list[bytes]]]
+    _Ranges = deque[tuple[bytes, bytes]]
+
 __all__ = ["Deleted", "Keys", "keys_of"]
 
 PAGE = 10_000
+CONCURRENT_REGIONS = 16
 _BY_NAME = 256
 _PAUSE_S = 0.1
 _QUIET_MS = 2000
@@ -77,20 +83,25 @@ class Keys(ABC):
         while at < end:
             keys, region = await self._scan(at, end)
             behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(end, region.end or end)
-            yield at, behind, [key[skip:] for key in keys], region
+            yield at, behind, [key[skip:] for key in keys] if skip else keys, region
             at = behind
 
     async def delete(
-        self,
-        start: bytes,
-        end: bytes,
-        choose: Callable[[list[bytes]], Awaitable[list[bytes]]],
-        say: Callable[[str], None] = lambda _: None,
+        self, start: bytes, end: bytes, choose: _Choose, say: Callable[[str], None] = lambda _: None
     ) -> Deleted:
         """Delete those keys of a range that ``choose`` returns for each page. ``say`` gets the reason of a wait."""
         start, end = self._codec.key(start), self._codec.key(end)
         done = Deleted(self._codec.to_pd(start), self._codec.to_pd(end))
-        await self._resolve_locks(start, end, say)
+        parts = deque([part async for part in self._regions.divide(start, end)])
+        await self._resolve_locks(parts.copy(), say)
+        delete_part = partial(self._delete_part, choose, done)
+        # After a failure, the table counts as whole if the first chosen keys still exist. So these must go first.
+        while parts and not done.keys:
+            await delete_part(*parts.popleft())
+        await _concurrently(delete_part, parts)
+        return done
+
+    async def _delete_part(self, choose: _Choose, done: Deleted, start: bytes, end: bytes) -> None:
         deleted_to = start
         async for first, behind, keys, region in self._pages(start, end):
             chosen = await choose(keys)
@@ -109,7 +120,6 @@ class Keys(ABC):
             done.keys += len(chosen)
             done.regions += ends_region
             done.stores |= region.addresses
-        return done
 
     def is_other_kind(self, key: bytes) -> bool:
         """Whether a key of a page belongs to the other kind of data, or to TiDB. No table has such a key."""
@@ -123,8 +133,8 @@ class Keys(ABC):
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         """A page of keys from one Region, and that Region."""
 
-    async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:  # noqa: B027
-        """Remove the locks that transactions have left in a range."""
+    async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:  # noqa: B027
+        """Remove the locks that transactions have left in these key ranges."""
 
     @abstractmethod
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool: ...
@@ -166,7 +176,7 @@ class _RawKeys(Keys):
 
         call = Call("RawScan", kvrpcpb.RawScanResponse, request)
         answer, region = await self._calls.run_with_region(call, start, self._deadline())
-        return list(map(_key, answer.kvs)), region
+        return [pair.key or _locked_key(pair) for pair in answer.kvs], region
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
@@ -204,7 +214,7 @@ class _TransactionalKeys(Keys):
             call = Call("KvScan", kvrpcpb.ScanResponse, request)
             answer, region = await self._regions.run_with_region(call, start, deadline)
             if not answer.HasField("error"):
-                return list(map(_key, answer.pairs)), region
+                return [pair.key or _locked_key(pair) for pair in answer.pairs], region
             await self._wait_for(answer.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
@@ -217,22 +227,25 @@ class _TransactionalKeys(Keys):
         answer, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
         return not answer.HasField("error") and not answer.locks
 
-    async def _resolve_locks(self, start: bytes, end: bytes, say: Callable[[str], None]) -> None:
+    async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:
         """This comes before any deletion, because it reads the primary keys and may write a rollback there. A lock need
         not have a key with a value. Those that are still alive after the time limit stay."""
         loop, patience, has_said = asyncio.get_running_loop(), self._deadline(), False
         now = await self._client.timestamps.next(patience)
-        while start < end:
-            answer, region = await self._scan_locks(start, end, now)
-            for lock in answer.locks:
-                while pause_ms := await self._resolve(lock, now):
-                    if loop.time() + _PAUSE_S > patience:
-                        break
-                    if pause_ms > _QUIET_MS and not has_said:
-                        has_said = True
-                        say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
-                    await asyncio.sleep(_PAUSE_S)
-            start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region.end or end
+
+        async def resolve_part(start: bytes, end: bytes) -> None:
+            nonlocal has_said
+            while start < end:
+                answer, region = await self._scan_locks(start, end, now)
+                for lock in answer.locks:
+                    while (pause_ms := await self._resolve(lock, now)) and loop.time() + _PAUSE_S <= patience:
+                        if pause_ms > _QUIET_MS and not has_said:
+                            has_said = True
+                            say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
+                        await asyncio.sleep(_PAUSE_S)
+                start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region.end or end
+
+        await _concurrently(resolve_part, parts)
 
     async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, RegionRoute]:
         def request() -> kvrpcpb.ScanLockRequest:
@@ -266,8 +279,24 @@ class _TransactionalKeys(Keys):
         )
 
 
-def _key(pair: kvrpcpb.KvPair) -> bytes:
-    if key := pair.key or pair.error.locked.key:
+async def _concurrently(work: Callable[[bytes, bytes], Awaitable[None]], parts: _Ranges) -> None:
+    """Consume the key ranges. After an error, no further range is begun, and the running ones are awaited, because a
+    cancelled transaction would leave locks."""
+
+    async def consume() -> None:
+        try:
+            while parts:
+                await work(*parts.popleft())
+        finally:
+            parts.clear()
+
+    for error in await asyncio.gather(*(consume() for _ in range(CONCURRENT_REGIONS)), return_exceptions=True):
+        if error is not None:
+            raise error
+
+
+def _locked_key(pair: kvrpcpb.KvPair) -> bytes:
+    if key := pair.error.locked.key:
         return key
     raise CallFailed([key_failure(pair.error)])
 

@@ -13,6 +13,7 @@ import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
@@ -33,8 +34,7 @@ _STORE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
 lookups of Regions."""
 _PROBE_S = 1.0
-_PROBES = 16
-"""The number of stores whose connections are tested at the same time."""
+_CONCURRENT_CALLS = 32
 _PAGE = 1024
 """The maximum number of Regions in one answer."""
 _FEW = 16
@@ -134,7 +134,16 @@ class PdDirectory:
         answer = self._call("GetRegion", request, pdpb.GetRegionResponse)
         if not answer.HasField("region") or not answer.leader.id:
             return None
-        return self._route_to(answer.region, answer.leader)
+        return self._route_to(answer.region, answer.leader, self.address)
+
+    def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
+        """The first page of the Regions in a key range, without those whose leader is unknown."""
+        to_pd = self._codec.to_pd
+        request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_PAGE)
+        page = self._call("ScanRegions", request, pdpb.ScanRegionsResponse).regions
+        addresses = {store.id: store.address for store in self.stores()}
+        routes = (self._route_to(each.region, each.leader, addresses.get) for each in page if each.leader.id)
+        return [route for route in routes if route is not None]
 
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
         """Query PD for the Regions of sorted key ranges, and pass each answer to ``learn`` (see ``Engine.learn``). The
@@ -184,9 +193,10 @@ class PdDirectory:
 
         Stores on this machine with the same capacity share a disk, unless that is their setting ``capacity``. Then all
         that they do not use themselves is available."""
-        disks, local = [], {}
-        for store in self.stores():
-            stats = self._call("GetStore", pdpb.GetStoreRequest(store_id=store.id), pdpb.GetStoreResponse).stats
+        disks, local, stores = [], {}, self.stores()
+        with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
+            all_stats = list(pool.map(lambda store: self._store(store.id).stats, stores))
+        for store, stats in zip(stores, all_stats, strict=True):
             if stats.capacity and not store.state:
                 disks.append(Disk(store.id, stats.capacity, stats.available, 1, store.address, store.status_address))
                 if store.address.startswith(_LOCAL) and stats.available + stats.used_size != stats.capacity:
@@ -219,7 +229,7 @@ class PdDirectory:
     def unreachable_stores(self) -> list[tuple[int, str]]:
         """The stores that accept no connection, by id and address."""
         stores = self.stores()
-        with ThreadPoolExecutor(_PROBES) as pool:
+        with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
             reachable = list(pool.map(_takes_connections, (store.address for store in stores)))
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
@@ -244,9 +254,7 @@ class PdDirectory:
         if known is not None and now - known.asked_s < _STORE_TTL_S:
             return known.address
         try:
-            answer = self.client.call(
-                self._calls, "GetStore", pdpb.GetStoreRequest(store_id=store_id), pdpb.GetStoreResponse
-            )
+            answer = self._store(store_id)
         except PdAnswerError:
             address = ""
         else:
@@ -255,6 +263,9 @@ class PdDirectory:
         with self._lock:
             self._stores[store_id] = _CachedAddress(address, asked_s=now)
         return address
+
+    def _store(self, store_id: int) -> pdpb.GetStoreResponse:
+        return self._call("GetStore", pdpb.GetStoreRequest(store_id=store_id), pdpb.GetStoreResponse)
 
     def forget_stores(self) -> None:
         """Query PD again for addresses, because one of them was wrong."""
@@ -278,21 +289,24 @@ class PdDirectory:
             return ()
         return answer.failed_regions_id or regions  # old versions do not name them
 
-    def is_changing(self, region: int) -> bool:
-        """Whether PD is moving replicas or the leader of a Region."""
+    def changing(self, regions: Sequence[int]) -> list[int]:
+        """Those of the Regions that PD is still moving."""
+        with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
+            return list(compress(regions, pool.map(self._is_changing, regions)))
+
+    def _is_changing(self, region: int) -> bool:
         try:
-            answer = self.client.call(
-                self._calls, "GetOperator", pdpb.GetOperatorRequest(region_id=region), pdpb.GetOperatorResponse
-            )
+            answer = self._call("GetOperator", pdpb.GetOperatorRequest(region_id=region), pdpb.GetOperatorResponse)
         except PdAnswerError:  # there is no operator
             return False
         return answer.status == pdpb.RUNNING
 
-    def _route_to(self, region: metapb.Region, leader: metapb.Peer) -> RegionRoute | None:
+    def _route_to(
+        self, region: metapb.Region, leader: metapb.Peer, address_of: Callable[[int], str | None]
+    ) -> RegionRoute | None:
         addresses = {}
         for peer in region.peers:
-            address = self.address(peer.store_id)
-            if address:
+            if address := address_of(peer.store_id):
                 addresses[peer.store_id] = address
             elif peer.store_id == leader.store_id:
                 return None

@@ -7,7 +7,7 @@ moved its parts.
 from __future__ import annotations
 
 import time
-from collections import defaultdict
+from collections import defaultdict, deque
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -21,10 +21,10 @@ from ycsbpy.wording import counted
 from ycsbpy.workload.boundaries import SCATTER_S, check_load_keys, region_boundaries, suggested_regions
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.databases.tikv.keyspace import KeyCodec
-    from ycsbpy.databases.tikv.pd_directory import PdDirectory
+    from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.base import Workload
 
@@ -65,14 +65,24 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         directory.close()
 
 
+def _locate(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[tuple[bytes, RegionRoute | None]]:
+    """Each key with its Region, or with ``None`` while that has no leader. The Regions are read in pages."""
+    page: deque[RegionRoute] = deque()
+    for key in sorted(keys):
+        while page and b"" < page[0].end <= key:
+            page.popleft()
+        page = page or deque(directory.regions(key, max(keys) + b"\0"))
+        yield key, page[0] if page and page[0].start <= key else None
+
+
 def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]) -> int:
     """Split Regions that lack replicas. ``SplitRegions`` would wait a minute for these, and then give up. Return at how
     many boundaries a Region begins."""
     deadline, asked = time.monotonic() + _OPERATORS_S, set[int]()
     while True:
         missing = defaultdict(list)
-        for key in boundaries:
-            if (region := directory.region(key)) is None or region.start != key:
+        for key, region in _locate(directory, boundaries):
+            if region is None or region.start != key:
                 missing[0 if region is None else region.id].append(codec.to_pd(key).hex())
         if not missing or time.monotonic() > deadline:
             return len(boundaries) - sum(map(len, missing.values()))
@@ -97,18 +107,17 @@ def split_and_scatter(
     with any distribution. Raises ``ClusterError`` if PD cannot be reached or refuses.
     """
     deadline = time.monotonic() + seconds
-    starts = {key: region.start for key in boundaries if (region := directory.region(key)) is not None}
-    if missing := [key for key in boundaries if starts.get(key) != key]:
+    if missing := [key for key, region in _locate(directory, boundaries) if region is None or region.start != key]:
         directory.split_regions(missing, seconds)
-    regions = {region.id for key in (first_key, *boundaries) if (region := directory.region(key)) is not None}
-    refused = directory.scatter_regions(sorted(regions), seconds)
+    regions = sorted({region.id for _, region in _locate(directory, [first_key, *boundaries]) if region is not None})
+    refused = directory.scatter_regions(regions, seconds)
     for attempt in range(_SCATTER_RETRIES):  # PD refuses a new Region until its replicas have caught up
         if not refused or time.monotonic() > deadline:
             break
         sleep(_PAUSE_S * 2**attempt)
         refused = directory.scatter_regions(refused, seconds)
     moving = regions
-    while moving := {region for region in moving if directory.is_changing(region)}:
+    while moving := directory.changing(moving):
         if time.monotonic() > deadline:
             return f"PD is still distributing {len(moving):,} of {counted(len(regions), 'Region')} of the table"
         sleep(_PAUSE_S)

@@ -35,7 +35,7 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import metapb_pb2 as metapb
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
@@ -341,6 +341,17 @@ class RegionCalls:
         return region_failure(kinds[0] if len(kinds) == 1 else "", error.message)
 
     # ---- Regions
+
+    async def divide(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes]]:
+        """Divide a key range at the ends of Regions, which are read in pages and cached. The parts cover the range
+        exactly once, also if Regions change meanwhile."""
+        while start < end:
+            page = await asyncio.to_thread(self._directory.regions, start, end)
+            for region in page:
+                self._keep(region)
+            for part_end in sorted(region.end for region in page if start < region.end < end) or [end]:
+                yield start, part_end
+                start = part_end
 
     async def _locate(self, key: bytes) -> RegionRoute | None:
         """Return the Region of a key, or ``None`` if PD knows no leader of it.
