@@ -185,7 +185,7 @@ class _Exchange(httputil.HTTPMessageDelegate):
             return Answer("the request has no Host header\n", status=400)
         if len(self._body) > MAX_BODY:
             return Answer(f"the body has more than {MAX_BODY} bytes\n", status=413)
-        query = tuple(parse_qsl(self._query, keep_blank_values=True))
+        query = tuple(parse_qsl(self._query, keep_blank_values=True, errors="surrogateescape"))
         try:
             answer = self._handler(
                 Request(self._method, self._path, dict(query), self._headers, bytes(self._body), query)

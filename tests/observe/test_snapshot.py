@@ -56,7 +56,7 @@ class Pd(PdHttp):
         self.answers = {**ANSWERS, **{f"/{name}": value for name, value in changes.items()}}
 
     def get(self, path: str) -> Any:
-        return self.answers[path]
+        return self.answers["/regions" if path.startswith("/regions/key?") else path]
 
 
 def test_what_pd_says() -> None:

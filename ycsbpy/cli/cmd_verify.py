@@ -38,13 +38,8 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.jobs.job import Job
-    from ycsbpy.observe.health import Verdict
-    from ycsbpy.observe.pd_http import PdHttp
-    from ycsbpy.observe.snapshot import Snapshot
     from ycsbpy.observe.waiting import VerificationResult
     from ycsbpy.report.document import Document
-
-    Show = Callable[[Snapshot, Verdict], None]
 
 __all__ = ["check_logs", "verify"]
 
@@ -86,11 +81,9 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
     """Check that every Region has its replicas on different stores that are Up, and a leader that responds.
 
     PD reports where the replicas are. Because PD reports dead stores as Up for a while, a key of each Region is also
-    read through its leader, which takes at most 20 s. The exit code is 4 if the check fails.
+    read through its leader, within 20 s for each 20,000 Regions. The exit code is 4 if the check fails.
     """
-    result = _judge(
-        pd, tls, lambda http, progress: verify_replication(http, timeout_s=timeout or 0.0, progress=progress)
-    )
+    result = _judge(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
     _report("replication", result, as_json=as_json)
 
 
@@ -129,19 +122,11 @@ def balance(
     replicated, PD may move Regions but has no running operator, no store is left empty, and nothing changes for a
     while. The spread by count, size and score is shown. The exit code is 4 if the check fails.
     """
-    result = _judge(
-        pd,
-        tls,
-        lambda http, progress: verify_balance(
-            http,
-            new_stores=new_stores,
-            tolerance=tolerance,
-            timeout_s=timeout if timeout is not None else BALANCED_WITHIN_S,
-            stable_s=stable,
-            rest_s=math.inf if timeout is not None else REST_S,
-            progress=progress,
-        ),
+    timeout_s, rest_s = (BALANCED_WITHIN_S, REST_S) if timeout is None else (timeout, math.inf)
+    check = partial(
+        verify_balance, new_stores=new_stores, tolerance=tolerance, timeout_s=timeout_s, stable_s=stable, rest_s=rest_s
     )
+    result = _judge(pd, tls, check)
     _report("balance", result, as_json=as_json)
 
 
@@ -258,13 +243,15 @@ def history(file: Path) -> None:
     echo.show(f"history: {check_history(file, echo.show)}")
 
 
-def _judge(
-    pd: str | None, tls: TlsFiles | None, verify: Callable[[PdHttp, Show], VerificationResult]
-) -> VerificationResult:
+def _judge(pd: str | None, tls: TlsFiles | None, verify: Callable[..., VerificationResult]) -> VerificationResult:
     http = cluster_http(pd, tls)
     line = ProgressLine()
     try:
-        return verify(http, lambda snapshot, seen: line.show(len(snapshot.regions), len(snapshot.operators), seen))
+        return verify(
+            http,
+            notify=line.show_text,
+            progress=lambda snapshot, seen: line.show(len(snapshot.regions), len(snapshot.operators), seen),
+        )
     finally:
         line.clear()
 

@@ -59,7 +59,9 @@ class ProgressLine:
     def show(self, regions: int, operators: int, verdict: Verdict) -> None:
         """Update the line."""
         first = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
-        text = f"{counted(regions, 'Region')}, {counted(operators, 'operator')}: {first}"
+        self.show_text(f"{counted(regions, 'Region')}, {counted(operators, 'operator')}: {first}")
+
+    def show_text(self, text: str) -> None:
         if self._terminal:
             width = shutil.get_terminal_size().columns - 1  # a wrapped line could not be updated in place
             waited = time.monotonic() - self._begun

@@ -16,6 +16,7 @@ from bisect import bisect_right
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.observe.packed import PackedSequence
 from ycsbpy.observe.placement import rules_by_range
 from ycsbpy.wording import counted
 
@@ -122,12 +123,17 @@ class Verdict:
 
 def replication(snapshot: Snapshot) -> Verdict:
     """Check that every Region is fully replicated."""
-    findings = [*_stores_problems(snapshot), *_range_problems(snapshot), *_region_problems(snapshot)]
-    findings += [*_rule_problems(snapshot), *_isolation_problems(snapshot)]
+    region_findings, witnesses = _check_regions(snapshot)
+    findings = [
+        *_stores_problems(snapshot),
+        *region_findings,
+        *_rule_problems(snapshot),
+        *_isolation_problems(snapshot),
+    ]
     warnings = []
     if snapshot.max_replicas == 1 and len(snapshot.tikv_stores) > 1:
         warnings.append("max-replicas is 1, so each Region has only one replica")
-    if witnesses := [region.id for region in snapshot.regions if any(peer.witness for peer in region.peers)]:
+    if witnesses:
         warnings.append(f"{_regions(witnesses)}: one of the voters is a witness, which stores no data")
     return Verdict(tuple(findings), tuple(_repair_hints(snapshot)) if findings else (), tuple(warnings))
 
@@ -154,15 +160,25 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     return replace(verdict, findings=tuple(findings), warnings=warnings, reads=reads)
 
 
-def _holds_replicas(snapshot: Snapshot, store_id: int) -> bool:
-    return any(peer.store_id == store_id for region in snapshot.regions for peer in region.peers)
+def _without_replicas(snapshot: Snapshot, store_ids: Collection[int]) -> set[int]:
+    """Those of the stores that hold no replica."""
+    remaining = set(store_ids)
+    for region in snapshot.regions:
+        if not remaining:
+            break
+        remaining.difference_update(peer.store_id for peer in region.peers)
+    return remaining
 
 
 def _stores_problems(snapshot: Snapshot) -> Iterator[Finding]:
     if not snapshot.tikv_stores:
         yield Finding("no stores", "PD knows no TiKV store")
     for store in snapshot.tikv_stores:
-        if store.up and (store.heartbeat_age_s or 0.0) > LATE_HEARTBEAT_S and _holds_replicas(snapshot, store.id):
+        if (
+            store.up
+            and (store.heartbeat_age_s or 0.0) > LATE_HEARTBEAT_S
+            and not _without_replicas(snapshot, [store.id])
+        ):
             text = f"store {store.id} at {store.address} has sent PD no heartbeat for {store.heartbeat_age_s:.0f} s"
             yield Finding("late heartbeat", text, stores=(store.id,))
     seen: dict[str, int] = {}
@@ -198,27 +214,29 @@ def _isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
         yield Finding("not isolated", f"{_regions(ids)}: {text}", tuple(ids))
 
 
-def _range_problems(snapshot: Snapshot) -> Iterator[Finding]:
+def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
+    """Return the problems of the Regions' ranges and replicas, and the Regions that have a witness. This is one loop,
+    because each pass over a large cluster takes seconds."""
+    regions, findings, witnesses = snapshot.regions, [], []
+    wrong: dict[tuple[str, str], tuple[list[int], set[int]]] = {}
     reached: bytes | None = b""
-    for region in sorted(snapshot.regions, key=lambda region: region.start):
+    for region in regions if isinstance(regions, PackedSequence) else sorted(regions, key=lambda region: region.start):
         if reached is None or region.start < reached:
-            yield Finding("overlap", f"Region {region.id} holds keys of the Region before it", (region.id,))
+            findings.append(Finding("overlap", f"Region {region.id} holds keys of the Region before it", (region.id,)))
         elif region.start > reached:
-            yield Finding("hole", f"no Region holds the keys from {_key(reached)} to {_key(region.start)}")
+            findings.append(Finding("hole", f"no Region holds the keys from {_key(reached)} to {_key(region.start)}"))
         reached = region.end or None
-    if reached is not None:
-        yield Finding("hole", f"no Region holds the keys from {_key(reached)} on")
-
-
-def _region_problems(snapshot: Snapshot) -> Iterator[Finding]:
-    wrong: dict[tuple[str, str], list[RegionFacts]] = {}
-    for region in snapshot.regions:
         for problem in _region_problems_of(region, snapshot):
-            wrong.setdefault(problem, []).append(region)
-    for (kind, text), regions in sorted(wrong.items()):
-        ids = tuple(region.id for region in regions)
-        stores = tuple(sorted({peer.store_id for region in regions for peer in region.peers}))
-        yield Finding(kind, f"{_regions(ids)}: {text}", ids, stores)
+            ids, stores = wrong.setdefault(problem, ([], set()))
+            ids.append(region.id)
+            stores.update(peer.store_id for peer in region.peers)
+        if any(peer.witness for peer in region.peers):
+            witnesses.append(region.id)
+    if reached is not None:
+        findings.append(Finding("hole", f"no Region holds the keys from {_key(reached)} on"))
+    for (kind, text), (ids, stores) in sorted(wrong.items()):
+        findings.append(Finding(kind, f"{_regions(ids)}: {text}", tuple(ids), tuple(sorted(stores))))
+    return findings, witnesses
 
 
 def _regions(ids: Sequence[int]) -> str:
@@ -229,9 +247,8 @@ def _regions(ids: Sequence[int]) -> str:
 
 
 def _region_problems_of(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
-    peers = [
-        peer for peer in region.peers if not (peer.store_id in snapshot.stores and _tiflash(snapshot, peer.store_id))
-    ]
+    stores = snapshot.stores
+    peers = [peer for peer in region.peers if not (peer.store_id in stores and stores[peer.store_id].tiflash)]
     voters = [peer for peer in peers if peer.role == "Voter"]
     wanted = snapshot.max_replicas or len(voters)
     if len(voters) < wanted:
@@ -258,10 +275,6 @@ def _region_problems_of(region: RegionFacts, snapshot: Snapshot) -> Iterator[tup
         yield "pending peer", "a peer that lags behind"
     if region.down & ids:
         yield "down peer", "a peer that is down"
-
-
-def _tiflash(snapshot: Snapshot, store_id: int) -> bool:
-    return snapshot.stores[store_id].tiflash
 
 
 def _repair_hints(snapshot: Snapshot) -> Iterator[str]:
@@ -345,13 +358,14 @@ def _reason_for_empty_stores(snapshot: Snapshot) -> str:
 
 
 def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iterator[Finding]:
+    empty = _without_replicas(snapshot, new_stores)
     for store_id in new_stores:
         store = snapshot.stores.get(store_id)
         if store is None:
             yield Finding("store not there", f"PD knows no store {store_id}", stores=(store_id,))
         elif not store.up:
             yield Finding("store not up", f"store {store_id} is {store.state}", stores=(store_id,))
-        elif not _holds_replicas(snapshot, store_id):
+        elif store_id in empty:
             yield Finding("empty store", f"store {store_id} does not hold any Region yet", stores=(store_id,))
 
 

@@ -13,11 +13,15 @@ priority that arrive together, and does not answer merged gets with the wrong ve
 
 from __future__ import annotations
 
+import math
 import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -38,7 +42,9 @@ if TYPE_CHECKING:
 __all__ = ["read_regions"]
 
 WITHIN_S = 20.0
-"""Time limit for all reads together."""
+"""Time limit for the reads of one group of Regions."""
+GROUP = 20_000
+"""A large cluster is read in groups of so many adjacent Regions, which bounds the memory and the cost of a retry."""
 RETRY_S = 5.0
 """How long Regions that split or change leaders are retried."""
 PAUSE_S = 0.3
@@ -50,26 +56,26 @@ API_MISMATCH = re.compile(r"api version in request does not match|ApiVersionNotM
 
 def read_regions(
     snapshot: Snapshot,
-    look: Callable[[], Snapshot],
+    look: Callable[[bytes, bytes], Snapshot],
     tls: TlsFiles | None = None,
     *,
     within_s: float = WITHIN_S,
     retry_s: float = RETRY_S,
+    notify: Callable[[str], None] = lambda _line: None,
 ) -> LeaderReads:
-    """Read a key of each Region. ``look`` takes a new snapshot for retries. Raises ``ClusterError`` if PD does not
-    answer."""
-    first = time.monotonic()
-    seconds = 0.0  # without the time that PD needs
-    reader = _Reader(tls)
-    while True:
-        began = time.monotonic()
-        reader.read(snapshot, within_s - seconds)
-        now = time.monotonic()
-        seconds += now - began
-        if reader.silent or not reader.refused or now - first > min(retry_s, within_s):
-            return LeaderReads(len(reader.answered), reader.without_key, seconds, reader.silent, reader.refused)
-        time.sleep(PAUSE_S)
-        snapshot = look()
+    """Read a key of each Region. ``look`` takes a new snapshot of a key range, for retries. A silent store ends the
+    reads after the current group. Raises ``ClusterError`` if PD does not answer."""
+    reader, regions = _Reader(tls), iter(snapshot.regions)
+    read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
+    while not reader.silent and (group := tuple(islice(regions, GROUP))):
+        if read:
+            notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
+        look_again = partial(look, group[0].start, group[-1].end)
+        seconds += reader.read_with_retries(replace(snapshot, regions=group), look_again, within_s, retry_s)
+        read += len(reader.answered)
+        without_key += reader.without_key
+        refused |= reader.refused
+    return LeaderReads(read, without_key, seconds, reader.silent, refused)
 
 
 class _Reader:
@@ -83,6 +89,21 @@ class _Reader:
         self.without_key = 0
         self.silent: dict[int, str] = {}
         self.refused: dict[int, str] = {}
+
+    def read_with_retries(
+        self, snapshot: Snapshot, look: Callable[[], Snapshot], within_s: float, retry_s: float
+    ) -> float:
+        """Read a new group of Regions. Return the seconds that this took, without the time that PD needed."""
+        self.answered, seconds, deadline = set(), 0.0, math.inf
+        while True:
+            began = time.monotonic()
+            self.read(snapshot, within_s - seconds)
+            now = time.monotonic()
+            seconds, deadline = seconds + now - began, min(deadline, now + retry_s)
+            if self.silent or not self.refused or now >= deadline or seconds >= within_s:
+                return seconds
+            time.sleep(PAUSE_S)
+            snapshot = look()
 
     def read(self, snapshot: Snapshot, seconds: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""

@@ -9,13 +9,16 @@ from __future__ import annotations
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
+from itertools import starmap
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlencode
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.observe.packed import PackedSequence, Page
 from ycsbpy.observe.placement import Rule, common_voters, read_rules
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ycsbpy.observe.pd_http import PdHttp
 
@@ -30,6 +33,11 @@ __all__ = [
     "wanted_voters",
     "with_current_stores",
 ]
+
+PAGE = 5000
+"""The Regions in one response. PD allows 10,240."""
+MAX_UNPACKED = 50_000
+MAX_REREADS = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +124,8 @@ class Snapshot:
     not paused; ``schedule`` has PD's settings."""
 
     stores: Mapping[int, StoreFacts]
-    regions: tuple[RegionFacts, ...]
+    regions: Sequence[RegionFacts]
+    """A tuple, or for more than 50,000 Regions a compressed sequence."""
     operators: tuple[str, ...] = ()
     schedulers: tuple[str, ...] = ()
     schedule: Mapping[str, Any] = field(default_factory=dict)
@@ -149,15 +158,16 @@ def _reading_answers() -> Iterator[None]:
 
 
 @_reading_answers()
-def take_snapshot(pd: PdHttp) -> Snapshot:
-    """Query PD. Raises ``ClusterError`` if PD does not answer or its answer cannot be read."""
+def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: None) -> Snapshot:
+    """Query PD. Raises ``ClusterError`` if PD does not answer or its answer cannot be read. ``notify`` receives the
+    progress on a large cluster."""
     rules = read_rules(pd)
     voters = common_voters(rules)
     is_plain = voters and all(rule.role == "voter" and not rule.constraints for rule in rules)
     schedulers = {*(pd.get("/schedulers") or ())} - {*(pd.get("/schedulers?status=paused") or ())}
     snapshot = Snapshot(
         stores={},
-        regions=regions_of(pd.get("/regions")),
+        regions=_scan_regions(pd, b"", b"", notify),
         schedulers=tuple(sorted(schedulers)),
         schedule=pd.get("/config/schedule"),
         replication=pd.get("/config/replicate"),
@@ -166,6 +176,32 @@ def take_snapshot(pd: PdHttp) -> Snapshot:
         rules_state="" if is_plain else str(pd.get("/regions/replicated?startKey=&endKey=")),
     )
     return with_current_stores(pd, snapshot)
+
+
+@_reading_answers()
+def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
+    """Query only the stores, the operators, and the Regions of a key range."""
+    return with_current_stores(pd, Snapshot({}, _scan_regions(pd, start, end, lambda _line: None)))
+
+
+def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], None]) -> Sequence[RegionFacts]:
+    """Read the Regions of a key range in pages, in the order of their keys. An empty ``end`` is the end of all keys."""
+    pages: dict[bytes, Page] = {}
+    rereads = 0
+    while shapes := pd.get(f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': PAGE})}").get("regions"):
+        rows = list(map(_region_row, shapes))
+        first, last = _region(rows[0]), _region(rows[-1])
+        if pages and first.start < start and rereads < MAX_REREADS:  # a merge has outdated the previous page
+            start, _ = pages.popitem()
+            rereads += 1
+            continue
+        pages[start] = Page.of(rows)
+        if last.end <= start or b"" < end <= last.end:
+            break
+        start = last.end
+        notify(f"read {sum(page.length for page in pages.values()):,} Regions from PD")
+    regions = PackedSequence(tuple(pages.values()), _region)
+    return regions if len(regions) > MAX_UNPACKED else tuple(regions)
 
 
 @_reading_answers()
@@ -195,7 +231,7 @@ def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts
 @_reading_answers()
 def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
     """Parse PD's answer to ``/regions``. Raises ``ClusterError`` if the answer has an unexpected format."""
-    return tuple(map(_region, answer.get("regions") or []))
+    return tuple(_region(_region_row(shape)) for shape in answer.get("regions") or [])
 
 
 def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
@@ -219,22 +255,31 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
     )
 
 
-def _region(shape: Any) -> RegionFacts:
+def _region_row(shape: Any) -> tuple[Any, ...]:
+    """The fields of ``RegionFacts`` as built-in values, which can be packed."""
     epoch = shape.get("epoch") or {}
-    return RegionFacts(
-        id=int(shape["id"]),
-        start=bytes.fromhex(shape.get("start_key", "")),
-        end=bytes.fromhex(shape.get("end_key", "")),
-        conf_ver=int(epoch.get("conf_ver", 0)),
-        version=int(epoch.get("version", 0)),
-        peers=tuple(map(_peer, shape.get("peers") or [])),
-        leader=int((shape.get("leader") or {}).get("store_id", 0)),
-        pending=frozenset(int(peer["id"]) for peer in shape.get("pending_peers") or []),
-        down=frozenset(int(item["peer"]["id"]) for item in shape.get("down_peers") or []),
-        size_mib=int(shape.get("approximate_size", 0)),
+    return (
+        int(shape["id"]),
+        bytes.fromhex(shape.get("start_key", "")),
+        bytes.fromhex(shape.get("end_key", "")),
+        int(epoch.get("conf_ver", 0)),
+        int(epoch.get("version", 0)),
+        tuple(map(_peer_row, shape.get("peers") or [])),
+        int((shape.get("leader") or {}).get("store_id", 0)),
+        tuple(int(peer["id"]) for peer in shape.get("pending_peers") or []),
+        tuple(int(item["peer"]["id"]) for item in shape.get("down_peers") or []),
+        int(shape.get("approximate_size", 0)),
     )
 
 
-def _peer(shape: Any) -> PeerFacts:
+def _peer_row(shape: Any) -> tuple[int, int, str, bool]:
     role = shape.get("role_name") or ("Learner" if shape.get("is_learner") else "Voter")
-    return PeerFacts(int(shape["id"]), int(shape["store_id"]), str(role), bool(shape.get("is_witness")))
+    return int(shape["id"]), int(shape["store_id"]), str(role), bool(shape.get("is_witness"))
+
+
+def _region(row: tuple[Any, ...]) -> RegionFacts:
+    region_id, start, end, conf_ver, version, peers, leader, pending, down, size_mib = row
+    peers = tuple(starmap(PeerFacts, peers))
+    return RegionFacts(
+        region_id, start, end, conf_ver, version, peers, leader, frozenset(pending), frozenset(down), size_mib
+    )

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.observe.health import balance, replication, with_reads
 from ycsbpy.observe.leader_reads import read_regions
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot, with_current_stores
+from ycsbpy.observe.snapshot import snapshot_of_range, take_snapshot, with_current_stores
 from ycsbpy.observe.waiting import wait_for
 
 if TYPE_CHECKING:
@@ -45,19 +45,20 @@ def verify_replication(
     *,
     timeout_s: float = 0.0,
     progress: Callable[[Snapshot, Verdict], None] = lambda _picture, _verdict: None,
+    notify: Callable[[str], None] = lambda _line: None,
 ) -> VerificationResult:
     """Check that every Region has max-replicas voters on different stores that are Up, and a leader that answers reads.
 
     PD reports where the replicas are. Then one key of each Region is read through its leader (``verdict.reads``).
     ``pd`` is a playground's ``endpoints`` or the addresses (host:port) of any PD. The check is repeated for up to
-    ``timeout_s`` seconds until it passes; 0 checks once.
+    ``timeout_s`` seconds until it passes; 0 checks once. ``notify`` receives the progress on a large cluster.
     """
     http = _http(pd)
-    look = partial(take_snapshot, http)
+    look = partial(take_snapshot, http, notify=notify)
 
     def judge(snapshot: Snapshot) -> Verdict:
         verdict = replication(snapshot)
-        return with_reads(verdict, read_regions(snapshot, look, http.tls), snapshot) if verdict.good else verdict
+        return _read_leaders(http, snapshot, verdict, notify) if verdict.good else verdict
 
     return wait_for(look, judge, timeout_s=timeout_s, progress=progress)
 
@@ -71,6 +72,7 @@ def verify_balance(
     stable_s: float = STABLE_S,
     rest_s: float = math.inf,
     progress: Callable[[Snapshot, Verdict], None] = lambda _picture, _verdict: None,
+    notify: Callable[[str], None] = lambda _line: None,
 ) -> VerificationResult:
     """Check that PD has spread the Regions and has moved nothing for ``stable_s`` seconds.
 
@@ -84,7 +86,7 @@ def verify_balance(
         return balance(snapshot, new_stores=new_stores, tolerance=tolerance)
 
     http = _http(pd)
-    look = partial(take_snapshot, http)
+    look = partial(take_snapshot, http, notify=notify)
     result = wait_for(
         look,
         judge,
@@ -96,8 +98,11 @@ def verify_balance(
     )
     if not result.good:
         return result
-    reads = read_regions(result.snapshot, look, http.tls)
-    return replace(result, verdict=with_reads(result.verdict, reads, result.snapshot))
+    return replace(result, verdict=_read_leaders(http, result.snapshot, result.verdict, notify))
+
+
+def _read_leaders(pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Callable[[str], None]) -> Verdict:
+    return with_reads(verdict, read_regions(snapshot, partial(snapshot_of_range, pd), pd.tls, notify=notify), snapshot)
 
 
 def _http(pd: PdHttp | Sequence[str]) -> PdHttp:

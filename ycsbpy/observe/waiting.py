@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 import time
+from array import array
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -92,7 +93,7 @@ def wait_for(
             problem, good_since = error, None
         else:
             verdict = judge(snapshot)
-            fingerprint = snapshot.fingerprint(), _counts(snapshot)
+            fingerprint = timeout_s > 0 and _fingerprint(snapshot)  # a single check compares nothing
             moved, last_fingerprint = fingerprint != last_fingerprint, fingerprint
             if moved or snapshot.operators:
                 moved_at = now()
@@ -141,6 +142,12 @@ class _Looks:
         self.looked_at = self.now()
         self.took_s, self.counts = self.looked_at - began, _counts(snapshot)
         return snapshot, True
+
+
+def _fingerprint(snapshot: Snapshot) -> object:
+    """Changes whenever a Region splits, moves or gets another leader. Unlike ``Snapshot.fingerprint``, it is small."""
+    hashes = array("q", (hash((each.id, each.conf_ver, each.version, each.leader)) for each in snapshot.regions))
+    return hashes, _counts(snapshot)
 
 
 def _counts(snapshot: Snapshot) -> list[tuple[int, int]]:

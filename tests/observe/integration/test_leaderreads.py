@@ -27,7 +27,7 @@ def picture_of(cluster: ScriptedCluster) -> Snapshot:
 
 
 async def read(cluster: ScriptedCluster, seen: Snapshot | None = None, **limits: Any) -> LeaderReads:
-    return await asyncio.to_thread(read_regions, seen or picture_of(cluster), lambda: picture_of(cluster), **limits)
+    return await asyncio.to_thread(read_regions, seen or picture_of(cluster), lambda *_: picture_of(cluster), **limits)
 
 
 def test_every_region_is_read_and_every_store_asked() -> None:
@@ -56,6 +56,26 @@ def test_regions_that_have_moved_or_split_are_read_again() -> None:
     run(test())
 
 
+def test_only_the_group_of_a_moved_region_is_looked_up_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(leader_reads, "GROUP", 2)
+
+    async def test() -> None:
+        async with ScriptedCluster(stores=2, splits=(b"b", b"c", b"d", b"e")) as cluster:
+            before, ranges = picture_of(cluster), []
+            cluster.move_leader(3, 2)
+
+            def look(start: bytes, end: bytes) -> Snapshot:
+                ranges.append((start, end))
+                return Snapshot(before.stores, picture_of(cluster).regions[2:4])
+
+            reads = await asyncio.to_thread(read_regions, before, look)
+            assert (reads.read, reads.refused, ranges) == (5, {}, [(b"c", b"e")])
+            reads = await read(cluster, before, retry_s=0)
+            assert (reads.read, list(reads.refused)) == (4, [before.regions[3].id])
+
+    run(test())
+
+
 def test_a_large_value() -> None:
     async def test() -> None:
         async with ScriptedCluster(splits=(b"m",)) as cluster:
@@ -74,9 +94,9 @@ def test_the_time_that_pd_needs_is_not_taken_from_the_reads(monkeypatch: pytest.
         now[0] += 1.0
         reader.refused = {7: "not leader"} if len(limits) == 1 else {}
 
-    def look() -> Snapshot:
+    def look(*_range: bytes) -> Snapshot:
         now[0] += 30.0
-        return Snapshot({}, ())
+        return Snapshot({}, (RegionFacts(7),))
 
     monkeypatch.setattr(leader_reads, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=lambda _: None))
     monkeypatch.setattr(leader_reads._Reader, "read", refuse_once)

@@ -6,7 +6,6 @@ import binascii
 import json
 import re
 from typing import Any, TypeAlias
-from urllib.parse import unquote_to_bytes
 
 from ycsbpy.webserver import Answer, Request
 
@@ -114,9 +113,9 @@ def required_number(values: Json, name: str) -> int:
 
 
 def key_of(text: str, *, is_hex: bool) -> bytes:
-    """A key in a query: hexadecimal, or escaped once more than the URL has it already."""
+    """A key in a query: hexadecimal, or its bytes."""
     if not is_hex:
-        return unquote_to_bytes(text)
+        return text.encode(errors="surrogateescape")
     try:
         return binascii.unhexlify(text)
     except ValueError as error:

@@ -1,0 +1,55 @@
+"""A long sequence of objects that is stored as compressed pages. As an object, a Region takes about 1 kB."""
+
+from __future__ import annotations
+
+import marshal
+import zlib
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Any, NamedTuple, TypeVar
+
+__all__ = ["PackedSequence", "Page"]
+
+Item = TypeVar("Item")
+
+
+class Page(NamedTuple):
+    """Compressed rows. A row consists of built-in values."""
+
+    length: int
+    data: bytes
+
+    @classmethod
+    def of(cls, rows: list[Any]) -> Page:
+        return cls(len(rows), zlib.compress(marshal.dumps(rows, 2), 1))  # in version 2, equal rows give equal bytes
+
+
+@lru_cache(maxsize=1)
+def _rows(page: Page) -> Any:
+    return marshal.loads(zlib.decompress(page.data))  # noqa: S302  this process wrote them
+
+
+@dataclass(frozen=True)
+class PackedSequence(Sequence[Item]):
+    """Builds each item from its row when the item is read."""
+
+    pages: tuple[Page, ...] = field(repr=False)
+    build: Callable[[Any], Item]
+
+    def __len__(self) -> int:
+        return sum(page.length for page in self.pages)
+
+    def __iter__(self) -> Iterator[Item]:
+        for page in self.pages:
+            yield from map(self.build, _rows(page))
+
+    def __getitem__(self, index: int | slice) -> Any:
+        offset = range(len(self))[index]
+        if isinstance(offset, range):
+            return tuple(self[each] for each in offset)
+        for page in self.pages:
+            if offset < page.length:
+                break
+            offset -= page.length
+        return self.build(_rows(page)[offset])
