@@ -79,11 +79,11 @@ class Cluster:
 
 
 @contextmanager
-def cluster(regions: int, stores: int, drop_after: int = 0) -> Iterator[Cluster]:
+def cluster(regions: int, stores: int, drop_after: int = 0, flags: tuple[str, ...] = ()) -> Iterator[Cluster]:
     """Run a cluster in its own process until the context ends."""
     command = [sys.executable, str(HERE / "scale_cluster.py"), f"--regions={regions}", f"--stores={stores}"]
     with subprocess.Popen(
-        [*command, f"--drop-after={drop_after}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        [*command, *flags, f"--drop-after={drop_after}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     ) as process:
         yield Cluster(process)
         assert process.stdin is not None
