@@ -17,6 +17,7 @@ from dataclasses import asdict, dataclass, field, fields, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.measure.problems import Kind, Problem, make_problem
@@ -335,6 +336,8 @@ async def using(
         return
     try:
         await presence.write()
+        if user.command == "run" and presence.name not in table.known and connection_log().has_renewed:
+            table.is_read_only = True  # as a replica is
         async with each_second(presence.beat):
             await presence.enter()
             yield presence
