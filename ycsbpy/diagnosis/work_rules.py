@@ -49,6 +49,7 @@ _NOTABLE_LOAD = 0.1
 _QUERY = re.compile(
     r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
 )
+_PLAIN_INSERT = re.compile(r"(INSERT|REPLACE)\b(?!.*\bSELECT\b)", re.IGNORECASE)
 _SOURCES = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.*]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
 _FILTERS = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
 _JOINS = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
@@ -135,6 +136,8 @@ def _names(call: Call, table: str) -> bool:
 
 def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     """Whether this call can have read the rows, for no good reason, and whether that can explain its time."""
+    if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
+        return False
     count, rows = call.counts.count, _rows_of(call, reads)
     if rows < max(_MANY_ROWS * count, _WASTEFUL * _rows_used(server, call)):
         return False
@@ -146,6 +149,12 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _QUERY.match(call.text)
     return reads.scans is None or reads.scans >= _MOSTLY * count or is_uncounted
+
+
+def _reads_no_rows(server: ServerFigures, call: Call) -> bool:
+    """Whether a call only inserts values or commits, and no trigger is known."""
+    is_insert = _PLAIN_INSERT.match(call.text) if call.text else call.operation.endswith("INSERT")
+    return bool(is_insert or call.is_commit) and not _triggers(server, call)
 
 
 def _rows_of(call: Call, reads: _Reads) -> float:
