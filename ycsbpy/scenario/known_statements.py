@@ -1,12 +1,11 @@
 """Finds the SQL statements of the built-in scenarios, so that connections can prepare them before the clock starts.
 
-The operations are called with a stand-in for ``db``, which records each statement and returns made-up rows. Users'
-scenarios are never called in this way, because their code may have side effects.
+The operations are called with a stand-in for ``db``, which records each statement and returns made-up rows. Only a
+scenario that declares itself stateless is called in this way, because other code may have side effects.
 """
 
 from __future__ import annotations
 
-import itertools
 from contextlib import suppress
 from decimal import Decimal
 from typing import TYPE_CHECKING
@@ -24,14 +23,15 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import Example
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["ONLY_COUNTING_ROWS", "WITH_KNOWN_STATEMENTS", "find_statements"]
+__all__ = ["ONLY_COUNTING_ROWS", "find_statements"]
 
-WITH_KNOWN_STATEMENTS = (IDENTITIES["oltp"], IDENTITIES["tpcb"], IDENTITIES["tpcc"])
 ONLY_COUNTING_ROWS = (IDENTITIES["oltp"], IDENTITIES["tpcb"])
 """Their operations read no value of a result, so the values are not converted to Python objects."""
 
 _CALLS_PER_STATEMENT = 40
 """The search ends when this many calls for each known statement have found no new statement."""
+_MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
+"""It also ends after that many calls without a new statement, or with that many statements."""
 _COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),
@@ -47,11 +47,12 @@ async def find_statements(operations: Iterable[Function]) -> list[Example]:
     source = DrawSource(0, Phase.RUN)
     for operation in operations:
         db = _RecordingDb(DrawSource(1, Phase.RUN).draw(0))
-        for number in itertools.count():
-            with suppress(Rollback):
-                await operation(db, source.draw(number))
-            if db.repeated_calls >= _CALLS_PER_STATEMENT * len(db.examples):
-                break
+        with suppress(Exception):  # an edited copy may not cope with made-up rows
+            for number in range(_MAX_CALLS):
+                with suppress(Rollback):
+                    await operation(db, source.draw(number))
+                if db.repeated_calls >= _CALLS_PER_STATEMENT * len(db.examples):
+                    break
         examples |= db.examples
     return list(examples.values())
 
@@ -70,6 +71,8 @@ class _RecordingDb:
 
     async def sql(self, text: str, *values: object) -> Rows:
         self.repeated_calls += 1
+        if self.repeated_calls > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
+            raise OverflowError("the search for statements has ended")
         if (key := (text, *map(_variant_of, values))) not in self.examples:
             self.examples[key], self.repeated_calls = (text, values), 0
         rows = Rows()
