@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.report.text_table import pair_lines, wrapped
 from ycsbpy.report.why import why_lines
-from ycsbpy.report.write_cost import setup_of, write_text
+from ycsbpy.report.write_cost import has_writes, setup_of, write_text
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -33,7 +33,8 @@ def search_lines(document: Document) -> list[str]:
 def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
     """Return the result in lines of at most 80 characters: a sentence, its interval, a table with a bar chart, and
     what limits the rate according to the ``phases`` of its document."""
-    pairs = [pair for phase in phases for pair in (("Writes", write_text(setup_of(phase))), *why_lines(phase))]
+    pairs = [("Writes", write_text(setup_of(phase))) for phase in phases if has_writes(phase)]
+    pairs += [pair for phase in phases for pair in why_lines(phase)]
     why = pair_lines([(title, text) for title, text in pairs if text])
     sentences = [line for text in (*answer(capacity), *higher_rate(capacity)) for line in wrapped(text)]
     lines = [*sentences, "", *_curve(capacity)]
