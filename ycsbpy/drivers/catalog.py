@@ -13,8 +13,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["NOTES", "Catalog", "Selection"]
+__all__ = ["NOTES", "UNMEASURED_S", "Catalog", "Selection"]
 
+UNMEASURED_S = 7 * 24 * 3600.0
+"""The timeout of a call that may work on a whole table, as in a schema, a check or a drop."""
 NOTES = "ycsbpy_notes"
 """In an SQL database, the table with the notes about all others."""
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy._native.channels import Statement
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
+from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.places import PLACED_CALLS, note_place
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import group_key
@@ -43,15 +44,16 @@ CANNOT_WRITE = "a check cannot write, and neither can a function of before_run w
 NO_KEYS_BESIDE_TABLES = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
 MOST_RESULT_BYTES = 256 << 20
 """In the answer to one call."""
-UNMEASURED_S = 3600.0
-"""The time limit of a call in a schema or a check."""
 
-_MOST_GROUPS, _MOST_STATEMENTS = 200, 5000
+_MOST_GROUPS, _MOST_STATEMENTS = 200, 25_000
 
 
 class StatementError(AccessError):
     """A user's own statement or command has failed. With ``is_mistake``, the server has refused it for a reason that
     the user must correct, so the result shows the line of the scenario."""
+
+    is_autocommit_conflict = False
+    """Whether a statement outside of a transaction has had a conflict, so that it can be retried alone."""
 
     def __init__(self, outcome: int, error: str, detail: str = "", *, is_mistake: bool = False) -> None:
         super().__init__(outcome, error, detail)
@@ -174,7 +176,7 @@ class Sessions(ABC):
 
     @abstractmethod
     def unmeasured(self, *, only_reads: bool) -> Self:
-        """A copy for a schema or a check, whose calls may take an hour. With ``only_reads``, a call that is known to
+        """A copy for a schema or a check, whose calls may take days. With ``only_reads``, a call that is known to
         write raises ``UsageError``, and reads see every acknowledged write."""
 
     def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind, parse_duration, printable
+from ycsbpy.drivers.catalog import UNMEASURED_S
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -31,7 +32,7 @@ def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> 
         "Timeout of one request or statement in seconds, including the wait for a connection. A write that was sent "
         "and exceeds it counts as unknown.",
         minimum=0.001,
-        maximum=3600,
+        maximum=int(UNMEASURED_S),
         differs=differs,
     )
 
@@ -52,8 +53,8 @@ def go_seconds(config: Config, name: str) -> float:
         seconds = float(text) / 1e9 if re.fullmatch("[0-9.]*[0-9]", text) else parse_duration(text)
     except ValueError:
         raise config.error(name, f'"{printable(text)}" is not a duration; write for example 2s') from None
-    if not 0.001 <= seconds <= 3600:
-        raise config.error(name, "must be from 1ms to 1h; a number without a unit means nanoseconds, as in go-ycsb")
+    if not 0.001 <= seconds <= UNMEASURED_S:
+        raise config.error(name, "must be from 1ms to 7d; a number without a unit means nanoseconds, as in go-ycsb")
     return seconds
 
 

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native import engine
+from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.common.settings import address_text
 from ycsbpy.drivers.native_path import NeedsPythonError
 
@@ -93,6 +94,7 @@ class Wire:
         self.close()
         with socket.socket(family, socket.SOCK_STREAM) as own:
             own.setblocking(False)
+            enable_keepalive(own)
             if family != socket.AF_UNIX:
                 own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(own, place)

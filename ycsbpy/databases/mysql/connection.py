@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from asyncmy.connection import Connection
 
+from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.mysql.session import IN_TRANSACTION
 from ycsbpy.databases.sql.dialect import STATEMENTS, SqlConnection
 
@@ -36,6 +37,8 @@ class MysqlConnection(SqlConnection):
     def __init__(self, library: Any, host: str, port: int) -> None:
         self.library, self.host, self.port = library, host, port
         self._transport = _transport_of(library)
+        if self._transport is not None:
+            enable_keepalive(self._transport.get_extra_info("socket"))
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import asyncpg
 
 from ycsbpy.databases.common.cancellations import duplicate_socket
+from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.postgres.login import Handshake, WrongRoleError
 from ycsbpy.drivers.native_path import NeedsPythonError
 
@@ -82,6 +83,7 @@ class Stream(asyncio.Protocol):
             self._transport, _ = await self._loop.create_unix_connection(lambda: self, address)
         else:
             self._transport, _ = await self._loop.create_connection(lambda: self, *address)
+            enable_keepalive(self._transport.get_extra_info("socket"))
 
     async def start_tls(self, context: TlsContext, host: str) -> None:
         if self._unread:

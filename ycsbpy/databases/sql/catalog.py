@@ -12,7 +12,7 @@ from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
 from ycsbpy.databases.sql.layout import Design, KeyIndex, Layout, TableName
 from ycsbpy.databases.sql.optional import OptionalQuestions
 from ycsbpy.databases.sql.settings import KEY, KEY_LENGTH, NAME_BYTES, NOTES, schema_and_table
-from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
@@ -30,8 +30,6 @@ __all__ = ["SqlCatalog"]
 
 T = TypeVar("T")
 
-_WHOLE_TABLE_S = 3600.0
-"""The time limit of statements that work on all rows."""
 _CREATED_MEANWHILE = ("unique_violation", "duplicate_table", "duplicate_object")
 """PostgreSQL's IF NOT EXISTS fails like this if two commands create a table at the same moment."""
 _UNKNOWN_DESIGN = Design(belongings=("any partitions, indexes or options (they could not be read)",))
@@ -299,7 +297,7 @@ class SqlCatalog(Catalog):
 
     async def work_on_whole(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
         """The same for several statements on one connection."""
-        return await self._calls.ask(self._clients, work, seconds=_WHOLE_TABLE_S)
+        return await self._calls.ask(self._clients, work, seconds=UNMEASURED_S)
 
     async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
         """Do some work on the catalog's own connection. Errors with the ``expected`` names are returned."""

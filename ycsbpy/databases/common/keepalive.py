@@ -1,0 +1,19 @@
+"""TCP keepalive, so that a statement with a timeout of days still ends soon after its server has vanished."""
+
+from __future__ import annotations
+
+import socket
+
+__all__ = ["enable_keepalive"]
+
+_OPTIONS = {"TCP_KEEPIDLE": 60, "TCP_KEEPALIVE": 60, "TCP_KEEPINTVL": 15, "TCP_KEEPCNT": 16}
+"""Five minutes in all. ``TCP_KEEPALIVE`` is macOS's name for the idle time."""
+
+
+def enable_keepalive(connection: socket.socket) -> None:
+    """The probes also keep load balancers from dropping a connection that waits for a long statement."""
+    if connection.family != socket.AF_UNIX:
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        for name, value in _OPTIONS.items():
+            if hasattr(socket, name):
+                connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
