@@ -76,7 +76,7 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         Output out
         Reply reply
         bool only_prepares
-        bool only_stores
+        bool is_uncached
         size_t displaced
         void send(uint64_t, string_view) except +
         void describe(string_view) except +
@@ -92,6 +92,8 @@ cdef extern from "servers/postgres/own_statements.hpp" nogil:
 cdef extern from "servers/mysql/own_statements.hpp" nogil:
     cdef cppclass MysqlStatements "ycsbpy::mysql::OwnStatements"(StatementCodec):
         MysqlStatements(size_t) except +
+
+    bool write_with_literals "ycsbpy::mysql::write_with_literals"(Output&, string_view, vector[Parameter]&) except +
 
 
 cdef extern from "servers/redis/own_replies.hpp" namespace "ycsbpy::redis" nogil:

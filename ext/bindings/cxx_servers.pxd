@@ -47,8 +47,8 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
     cdef struct StatementCounts:
         string text
         uint64_t calls, sent, succeeded
-        int64_t sum_ns, max_ns
-        uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions
+        int64_t sum_ns, max_ns, backoff_ns
+        uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions, retries
 
     cdef cppclass CxxServerEngine "ycsbpy::servers::ServerEngine"(CxxPhaseEngine):
         CxxServerEngine(const ServerPlan&, const CxxOperationSource&, Ask) except +

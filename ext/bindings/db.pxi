@@ -73,6 +73,11 @@ cdef class Tally:
         self.statements = {}
         self.key_calls = {}
 
+    def count_retried_statement(self, int64_t backoff_ns):
+        self.sums.calls += 1
+        self.sums.repeated_transactions += 1
+        self.sums.paused_ns += backoff_ns
+
     cdef _KeyCalls calls_named(self, str name):
         counts = self.key_calls.get(name)
         if counts is None:
@@ -115,6 +120,8 @@ cdef class DbCalls:
     cdef Py_ssize_t _in_flight
     cdef int64_t _own_since_ns
     cdef bint _has_called
+    cdef object _try_merge  # in a batch of a load: `WaitingRows.try_add`
+    cdef object _merged_result  # of each insert that it accepts
 
     def __cinit__(self, table, calls):
         self._table = table
@@ -147,13 +154,17 @@ cdef class DbCalls:
         return self.on_keys("db.compare_and_swap", call, SWAP, size_of(key) + size_of(value), 1)
 
     def sql(self, text, /, *values):
+        if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
+            return self.merged(size)
         try:
             request = self._calls.sql(text, values)
         except AttributeError:
             if hasattr(self._calls, "sql"):
                 raise
             raise self._refuse_sql() from None
-        return self.begun(request, ROWS, None, 0)
+        cdef _Call call = self.begun(request, ROWS, text, 0)
+        call.values = values
+        return call
 
     def _with_reply(self, call):
         return self.begun(call, REPLY, None, 0)
@@ -166,6 +177,14 @@ cdef class DbCalls:
 
     def _committed(self, work, tuple arguments not None, dict mode not None):
         return transaction_of(self, work, arguments, mode)
+
+    cdef _MergedInsert merged(self, size_t size):
+        cdef _MergedInsert call = _MergedInsert.__new__(_MergedInsert)
+        call.db = self
+        self._open += 1
+        self._tally.sums.calls += 1
+        self.count_written(size)
+        return call
 
     cdef _Call on_keys(self, str name, awaitable, Asked asked, subject, int writes):
         cdef _Call call = self.begun(awaitable, asked, subject, writes)
@@ -255,11 +274,12 @@ cdef class DbCalls:
 
 @cython.final
 cdef class _Call(_Relay):
-    """A call of a scenario. `subject` is what a read asks for, or the size of a write."""
+    """A call of a scenario. `subject` is what a read asks for, the size of a write, or a statement's text."""
 
     cdef DbCalls db
     cdef object awaitable
     cdef object subject
+    cdef tuple values  # of a statement, until its retries begin
     cdef Asked asked
     cdef int writes
     cdef _KeyCalls counts  # None for statements and commands, which their sessions count
@@ -284,6 +304,9 @@ cdef class _Call(_Relay):
         return answer
 
     cdef object failed(self, error):
+        values, self.values = self.values, None
+        if values is not None and getattr(error, "is_autocommit_conflict", False):
+            return self.wait_for(self.db._retry_statement(error, self.subject, values))
         self.end(True)
         self.db._note_failure(error, self.writes)
         raise error
@@ -294,6 +317,42 @@ cdef class _Call(_Relay):
         self.db._open -= 1
         if self.asked != OTHER_CALLS:
             self.db.end_waiting()
+
+
+@cython.final
+@cython.no_gc
+@cython.freelist(8)
+cdef class _MergedInsert:
+    """The call of an insert whose row waits in a load's batch. It never blocks, so it is cheaper than a `_Call`."""
+
+    cdef DbCalls db  # until it is awaited
+
+    def __await__(self):
+        return self
+
+    def send(self, _):
+        raise StopIteration(self.result())
+
+    def throw(self, error, *_):
+        raise error
+
+    def close(self):
+        pass
+
+    cdef object result(self):
+        db, self.db = self.db, None
+        if db is None:
+            raise RuntimeError("cannot reuse already awaited coroutine")
+        db._open -= 1
+        return db._merged_result
+
+
+cdef PySendResult send_to_merged_insert(call, _, PyObject** given) except PYGEN_ERROR:
+    given[0] = NULL
+    result = (<_MergedInsert> call).result()
+    Py_INCREF(result)
+    given[0] = <PyObject*> result
+    return PYGEN_RETURN
 
 
 @cython.final
@@ -396,3 +455,4 @@ cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, dict mode
 
 resume_with(<PyTypeObject*> _Call, send_to_relay)
 resume_with(<PyTypeObject*> _Transaction, send_to_relay)
+resume_with(<PyTypeObject*> _MergedInsert, send_to_merged_insert)

@@ -202,7 +202,7 @@ cdef class SqlChannel(Channel):
         self.is_reversible = statement.effect == STEERS or (self.was_in_transaction and statement.effect < STEERS)
         codec.parameters.swap(self.current.parameters)
         codec.only_prepares = self.current.only_prepares
-        codec.only_stores = statement.only_stores
+        codec.is_uncached = statement.is_uncached
         codec.send(statement.id, view(statement.text))
         if codec.reply.is_complete:  # the codec has refused it, or has nothing to prepare
             self.loop.call_soon(self._finish)
@@ -286,7 +286,8 @@ cdef class SqlChannel(Channel):
         """The exception for a reply, or None. An error after which the server ends the connection closes it."""
         if not reply.error_code.empty():
             code, text = reply.error_code.decode("utf-8", "replace"), reply.error_text.decode("utf-8", "replace")
-            error = self.errors.refused(self.server, code, text, self.is_reversible)
+            effect = None if self.was_in_transaction else self.current.statement.effect
+            error = self.errors.refused(self.server, code, text, self.is_reversible, effect)
             if error is None:
                 self.lose("connection_lost", text)
             elif reply.has_run and self.questions is None and self.current.statement.effect == UNKNOWN_EFFECT:

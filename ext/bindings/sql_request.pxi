@@ -7,7 +7,11 @@ from libc.stdint cimport INT32_MAX, INT32_MIN
 
 from cxx_channels cimport is_whole
 
+from datetime import datetime as _datetime
+
 from ycsbpy.wording import counted as _counted
+
+cdef object datetime = _datetime
 
 
 cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
@@ -21,6 +25,7 @@ cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
     OF_WHOLE_DECIMAL
     OF_TEXT
     OF_BYTES
+    OF_DATETIME = 12
     OF_LIST = 17  # and all that follow
     KINDS = 20
 
@@ -28,10 +33,16 @@ cdef enum:
     DIGITS_THAT_FIT = 18  # into an integer of 64 bits
 
 
-cdef bint has_rare_value(tuple values) noexcept:
+cdef inline bint is_naive_datetime(value) except -1:
+    return type(value) is datetime and value.tzinfo is None
+
+
+cdef bint has_rare_value(tuple values) except -1:
     for value in values:
         kind = type(value)
-        if not (kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal):
+        if kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal:
+            continue
+        if kind is not bool and not is_naive_datetime(value):
             return True
     return False
 
@@ -49,15 +60,15 @@ cdef class SqlStatement:
     cdef readonly object types
     cdef list chosen_types  # of `types`
     cdef vector[Py_ssize_t] origins
-    cdef object shapes
-    cdef bint only_stores
+    cdef readonly object shapes
+    cdef bint is_uncached
     cdef public bint restarts_transaction
     cdef public bint only_counts_rows
     cdef object loop  # asyncio makes a system call to find it
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
-        Statement counts not None, types=None, origins=(), shapes=None, bint only_stores=False,
+        Statement counts not None, types=None, origins=(), shapes=None, bint is_uncached=False,
     ):
         self.loop = _asyncio.get_running_loop()
         self.counts = counts
@@ -71,7 +82,7 @@ cdef class SqlStatement:
         self.types = types
         self.origins = origins
         self.shapes = shapes
-        self.only_stores = only_stores
+        self.is_uncached = is_uncached
         if types is not None:
             self.chosen_types = types.chosen
             if self.origins.size() != self.order.size():
@@ -126,7 +137,7 @@ cdef class Request(_Future):
 
     cdef int set_parameter(self, Parameter* parameter, value) except -1:
         cdef int is_too_large = 0
-        cdef bytes digits
+        cdef str digits
         kind = type(value)
         if kind is int:
             parameter.type = Type.integer
@@ -149,10 +160,16 @@ cdef class Request(_Future):
             parameter.integer = value
             parameter.kind = OF_BOOLEAN
         elif kind is Decimal:
-            digits = self.keep(format(value, "f").encode())
-            self.set_data(parameter, Type.decimal, view(digits))
-            is_integer = len(digits) <= DIGITS_THAT_FIT and digits.lstrip(b"-").isdigit()
+            digits = str(value)  # several times as fast as format
+            if "E" in digits or "e" in digits:
+                digits = format(value, "f")
+            self.set_text(parameter, self.keep(digits))
+            parameter.type = Type.decimal
+            is_integer = len(digits) <= DIGITS_THAT_FIT and "." not in digits and digits.lstrip("-").isdigit()
             parameter.kind = OF_WHOLE_DECIMAL if is_integer else OF_DECIMAL
+        elif is_naive_datetime(value):
+            self.set_text(parameter, self.keep(value.isoformat(" ")))
+            parameter.kind = OF_DATETIME
         elif value is not None:
             self.set_rare(parameter, self.keep(self.statement.plain_value(value)))
         return 0

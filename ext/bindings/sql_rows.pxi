@@ -1,7 +1,9 @@
 # The rows of a load's inserts while they wait to be merged. Part of channels.pyx. What is rare is in
 # ycsbpy/databases/sql/merged_inserts.py.
 
-from datetime import date as _date, datetime as _datetime
+from cxx_channels cimport write_with_literals
+
+from datetime import date as _date
 
 
 cdef extern from "<charconv>" nogil:
@@ -9,7 +11,7 @@ cdef extern from "<charconv>" nogil:
     #include <string>
     inline void append_digits(std::string& text, long long number) {
         char digits[24];
-        text.append(digits, std::to_chars(digits, digits + sizeof digits, number).ptr);
+        text.append(digits, std::to_chars(digits, digits + sizeof digits, number).ptr - digits);
     }
     """
     void append_digits(string&, long long) except +
@@ -17,7 +19,7 @@ cdef extern from "<charconv>" nogil:
 cdef enum:
     NUMBER_BYTES = 8
 
-cdef tuple UNCHANGING_TYPES = (float, bool, _Decimal, _datetime, _date)
+cdef tuple UNCHANGING_TYPES = (_Decimal, _datetime, float, bool, _date)
 
 
 cdef class Insert:
@@ -25,6 +27,7 @@ cdef class Insert:
     cdef public Py_ssize_t row_bytes
     cdef public object table
     cdef public object follows
+    cdef public bint knows_table
 
 
 @cython.final
@@ -37,17 +40,8 @@ cdef class Batch:
 
 
 @cython.final
-cdef class _KnownAnswer(_Future):
-    pass
-
-
-resume_with(<PyTypeObject*> _KnownAnswer, send_to_future)
-
-
-@cython.final
 cdef class WaitingRows:
     cdef dict inserts
-    cdef object add_slowly
     cdef Py_ssize_t most_bytes
     cdef Py_ssize_t size
     cdef list earlier_rows  # of the current record
@@ -57,9 +51,8 @@ cdef class WaitingRows:
     cdef dict last_batches  # of each insert
     cdef uint64_t record
 
-    def __init__(self, dict inserts not None, add_slowly, Py_ssize_t most_bytes):
+    def __init__(self, dict inserts not None, Py_ssize_t most_bytes):
         self.inserts = inserts
-        self.add_slowly = add_slowly
         self.most_bytes = most_bytes
         self.earlier_rows = []
         self.batches = []
@@ -74,11 +67,11 @@ cdef class WaitingRows:
     def is_full(self):
         return self.size >= self.most_bytes
 
-    def sql(self, text, tuple values not None=()):
+    def try_add(self, text, tuple values not None):
         cdef Insert insert = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert is None or insert.marks != len(values):
-            return self.add_slowly(text, values)
+        if insert is None or not insert.knows_table or insert.marks != len(values):
+            return None
         for value in values:
             kind = type(value)
             if kind is str or kind is bytes:
@@ -86,22 +79,16 @@ cdef class WaitingRows:
             elif kind is int or value is None or kind in UNCHANGING_TYPES:
                 size += NUMBER_BYTES
             else:
-                return self.add_slowly(text, values)
+                return None
         if self.size + size >= self.most_bytes:
-            return self.add_slowly(text, values)
-        cdef _KnownAnswer answer = _KnownAnswer.__new__(_KnownAnswer)
-        answer.is_done = True
-        answer.value = self.add(insert, values, size)
-        return answer
+            return None
+        self.add(insert, values, size)
+        return size
 
-    cpdef Rows add(self, Insert insert, tuple values, Py_ssize_t size):
+    cpdef add(self, Insert insert, tuple values, Py_ssize_t size):
         self.list_last_row()
         self.last_insert, self.last_values = insert, values
         self.size += size + insert.row_bytes
-        cdef Rows rows = Rows.__new__(Rows)
-        rows.changed = 1
-        rows._bytes_written = size
-        return rows
 
     def end_record(self):
         self.record += 1
@@ -133,6 +120,10 @@ cdef class WaitingRows:
         self.size = 0
         return batches
 
+    def close(self):
+        self.inserts = {}
+        self.take_batches()
+
     cdef bint may_overtake(self, Batch batch) except -1:
         """Whether a row in this batch may be sent before the rows in later batches."""
         cdef Batch later
@@ -155,6 +146,23 @@ cdef class WaitingRows:
         self.batches.append(batch)
         self.last_batches[insert] = batch
         return batch
+
+
+def insert_text(Batch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes):
+    cdef Output text
+    cdef Request request
+    cdef Py_ssize_t row = first, marks = batch.insert.marks
+    cdef size_t end = 0
+    text.bytes(view(head))
+    while row < batch.rows:
+        request = single.request(tuple(batch.values[row * marks : (row + 1) * marks]), 0, None)
+        has_literals = write_with_literals(text, view(request.statement.text).substr(len(head)), request.parameters)
+        if not has_literals or request.unfitted is not None or text.size() > max_bytes:
+            break
+        end = text.size()
+        text.bytes(view(b","))
+        row += 1
+    return PyBytes_FromStringAndSize(text.at(0), end), row - first
 
 
 def copy_data(Batch batch not None, list fields not None):

@@ -64,7 +64,7 @@ class SqlStatement:
     ``plain_value`` converts a value of a rare type, or raises ``TypeError``.
 
     ``types`` is a ``MarkTypes`` for PostgreSQL, and ``origins`` has the mark in it for each parameter. ``shapes`` is a
-    ``Shapes`` if some values need another text. ``only_stores`` says that the values are only inserted."""
+    ``Shapes`` if some values need another text. PostgreSQL does not keep a statement that ``is_uncached``."""
 
     restarts_transaction: bool
     """Whether it commits a transaction and begins the next one at once. No reply shows that."""
@@ -73,6 +73,8 @@ class SqlStatement:
 
     @property
     def types(self) -> Any: ...
+    @property
+    def shapes(self) -> Any: ...
     def __new__(
         cls,
         *,
@@ -86,7 +88,7 @@ class SqlStatement:
         types: object = None,
         origins: Sequence[int] = (),
         shapes: object = None,
-        only_stores: bool = False,
+        is_uncached: bool = False,
     ) -> Self: ...
 
 @final
@@ -197,6 +199,8 @@ class Insert:
     """``None`` unless its rows may change places with those of other tables."""
     follows: frozenset[str] | None
     """The tables whose rows it never overtakes."""
+    knows_table: bool
+    """Whether the server was asked about the table. Until then, ``try_add`` accepts no row."""
 
 @final
 class Batch:
@@ -208,27 +212,33 @@ class Batch:
 
 @final
 class WaitingRows:
-    """The rows that a block has not sent yet. ``sql`` adds a row of one of the ``inserts``, and passes all that is
-    unusual to ``add_slowly``."""
+    """The rows that a block has not sent yet."""
 
-    def __init__(
-        self, inserts: dict[str, Any], add_slowly: Callable[[str, Sequence[object]], Awaitable[Rows]], most_bytes: int
-    ) -> None: ...
+    def __init__(self, inserts: dict[str, Any], most_bytes: int) -> None: ...
     @property
     def of_record(self) -> list[tuple[Any, tuple[object, ...]]]:
         """The inserts and rows of the current record, which are in no batch yet. The caller may change the list."""
 
     @property
     def is_full(self) -> bool: ...
-    def sql(self, text: str, values: tuple[object, ...] = ()) -> Awaitable[Rows]: ...
-    def add(self, insert: Insert, values: tuple[object, ...], size: int) -> Rows:
-        """Add a row to the current record, and return its answer."""
+    def try_add(self, text: str, values: tuple[object, ...]) -> int | None:
+        """Add a usual row of one of the ``inserts``, and return its size. Otherwise return ``None``."""
+
+    def add(self, insert: Insert, values: tuple[object, ...], size: int) -> None:
+        """Add a row to the current record."""
+
+    def close(self) -> None:
+        """Free the batches, and let ``try_add`` accept no more rows."""
 
     def end_record(self) -> None:
         """Put the rows of the current record into batches."""
 
     def take_batches(self) -> list[Batch]:
         """All batches, in the order in which they must be sent."""
+
+def insert_text(batch: Batch, first: int, single: SqlStatement, head: bytes, max_bytes: int) -> tuple[bytes, int]:
+    """MySQL's multi-row ``INSERT`` from the row ``first`` on, and its number of rows. It ends before a row that does
+    not fit or has no literals. ``single`` inserts one row, and ``head`` is its text before that row."""
 
 def copy_data(batch: Batch, fields: list[tuple[int, object, Any]]) -> bytes | None:
     """The rows in the text format of PostgreSQL's ``COPY``, or ``None`` if a value has no writer. A field is a mark or

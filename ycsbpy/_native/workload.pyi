@@ -422,6 +422,7 @@ class Tally:
     """A ``channels.Statement`` for each text."""
     key_calls: Final[dict[str, Any]]
     """For each kind of call on keys: its ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``."""
+    def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final
 class Client:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 __all__ = [
     "CONFLICTS",
     "ISOLATION_LEVELS",
+    "MAX_BACKOFFS_MS",
     "WRITE_CONFLICT",
     "Access",
     "AccessError",
@@ -43,6 +44,9 @@ WRITE_CONFLICT = "write_conflict"
 
 CONFLICTS = frozenset({WRITE_CONFLICT, "deadlock", "lock_lost"})
 """The errors of a transaction that has lost against another one."""
+
+MAX_BACKOFFS_MS = tuple(retry**2 for retry in range(1, 11))
+"""The longest random backoff before each of a scenario's retries after a conflict. The last one repeats."""
 
 ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "serializable")
 """What ``transaction=`` can name on an SQL server."""

@@ -31,6 +31,8 @@ class ConnectionLog:
         """The place of a pooler whose connections a scenario has set up."""
         self.setting_before_run = ""
         """A statement of ``before_run`` that changes only its own connection."""
+        self.cache_warning: Problem | None = None
+        """Set while the clients connect, if the run's statements will not fit the prepared statement cache."""
         self.clear()
 
     def clear(self) -> None:
@@ -61,6 +63,11 @@ class ConnectionLog:
         self._renewed[place] += 1
         self.disturbed()
 
+    @property
+    def has_renewed(self) -> bool:
+        """Whether a server has sent a response such as "read only"."""
+        return bool(self._renewed)
+
     def left_out(self, place: str, reason: str) -> None:
         """One of several servers has not taken a connection, or has lost its last one."""
         self._left_out.setdefault(place, reason)
@@ -68,7 +75,8 @@ class ConnectionLog:
 
     def displaced(self, place: str, count: int, advice: str) -> None:
         """Prepared statements were closed, to make room for others."""
-        self._displaced[place, advice] += count
+        if self.cache_warning is None:
+            self._displaced[place, advice] += count
 
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
@@ -86,6 +94,8 @@ class ConnectionLog:
         for (place, advice), count in self._displaced.items():
             text = f"{count:,} evicted on {place}, and preparing is part of the latency; {advice}"
             yield make_problem(Kind.STATEMENTS_NOT_KEPT, text)
+        if self.cache_warning is not None:
+            yield self.cache_warning
         if self.pooler_with_settings:
             yield make_problem(
                 Kind.SETTINGS_NOT_KEPT,

@@ -70,6 +70,8 @@ class SingleStatements:
     events_without_rows: Mapping[str, int]
     """What the operation counts with ``db.count`` if the statement finds no row."""
     failure_without_rows: Result | None
+    max_retries: int
+    """After conflicts."""
 
 
 class NativeEngine(ABC):

@@ -16,6 +16,7 @@ __all__ = [
     "OTHER_STATEMENTS",
     "CallCounts",
     "StatementCounts",
+    "first_attempts",
     "missing_share",
     "reads_rows",
     "rows_not_found",
@@ -119,6 +120,11 @@ def reads_rows(counts: CallCounts) -> bool:
     """Whether ``keys_found`` counts the rows of SQL or the documents of MongoDB, and ``keys_absent`` empty results.
     These give no hit ratio. It is told from the statements, so that it holds for stored reports too."""
     return not counts.key_calls and not all(map(_REDIS_COMMAND.fullmatch, counts.statements))
+
+
+def first_attempts(counts: CallCounts) -> int:
+    """The transactions without their retries. In an operation that begins none, each call is one."""
+    return counts.transactions or counts.calls - counts.repeated_transactions
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:

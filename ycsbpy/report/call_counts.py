@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS, reads_rows
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.statement_groups import grouped
 from ycsbpy.report.topics import Topic
@@ -151,9 +151,9 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
         yield "no query returned a row" if reads_rows(counts) else "no read found its key"
     if counts.lost_swaps > _NOTABLE_SHARE * counts.swaps > 0:
         yield f"{counts.lost_swaps / counts.swaps:.0%} of {counted(counts.swaps, 'swap')} found another value"
-    if counts.repeated_transactions > _NOTABLE_SHARE * counts.transactions:
+    if counts.repeated_transactions > _NOTABLE_SHARE * first_attempts(counts):
         times = counted(counts.repeated_transactions, "time")
-        yield f"{counted(counts.transactions, 'transaction')}, retried {times} after conflicts"
+        yield f"{counted(first_attempts(counts), 'transaction')}, retried {times} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)

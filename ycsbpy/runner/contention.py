@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.access import CONFLICTS
-from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.call_counts import CallCounts, first_attempts
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
@@ -55,7 +55,7 @@ def lost_attempts(summary: Summary) -> list[Lost]:
     for name, counts in summary.calls.items():
         parts = (part for series, part in summary.series.items() if kind_of(series) == name)
         calls_ns = max(0, sum(part.service.sum_ns for part in parts) - counts.own_ns)
-        attempts = counts.transactions + counts.repeated_transactions
+        attempts = first_attempts(counts) + counts.repeated_transactions
         for lost, tried, what, ending in (
             (counts.lost_swaps, counts.swaps, "swap", "were lost"),
             (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import random
+import time
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
-from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, ended_by
+from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, ended_by
 from ycsbpy.drivers.places import PLACED_CALLS, note_place
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -40,7 +41,6 @@ Answer = TypeVar("Answer")
 CLIENT_NUMBER = ContextVar("client_number", default=0)
 """Each client is a task, and the tasks that an operation starts inherit its number."""
 _PAGE = 1024
-_LONGEST_PAUSE_MS = 100
 _MOST_EVENTS = 100
 _LONGEST_EVENT = 60
 _LARGEST_AMOUNT = 10**12
@@ -254,10 +254,31 @@ class Db(DbCalls):
         failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
         if not isinstance(failure, AccessError):
             raise error
-        if not failure.is_conflict or conflicts == self._table.retries or seconds > self._table.seconds:
+        if not await _back_off(self._table, failure, conflicts, seconds):
             raise failure from None
-        longest_ms = min((conflicts + 1) ** 2, _LONGEST_PAUSE_MS)
-        await asyncio.sleep(random.uniform(0, longest_ms) / 1000)  # noqa: S311  no secret
+
+    async def _retry_statement(self, error: AccessError, text: str, values: tuple[object, ...]) -> object:
+        """Send a statement again after a conflict. It was a transaction of its own, so it has changed nothing."""
+        assert self._tally is not None
+        began_s, conflicts = time.monotonic(), 0
+        while True:
+            failed_ns, seconds = time.monotonic_ns(), time.monotonic() - began_s
+            if _is_expected(self, error) or not await _back_off(self._table, error, conflicts, seconds):
+                raise error
+            self._tally.count_retried_statement(time.monotonic_ns() - failed_ns)
+            try:
+                return await self._calls.sql(text, values)
+            except AccessError as next_error:
+                error, conflicts = next_error, conflicts + 1
+
+
+async def _back_off(table: Table, error: AccessError, conflicts: int, seconds: float) -> bool:
+    """Wait before a retry, or return false if there is none. ``conflicts`` and ``seconds`` are those so far."""
+    if not error.is_conflict or conflicts == table.retries or seconds > table.seconds:
+        return False
+    max_ms = MAX_BACKOFFS_MS[min(conflicts, len(MAX_BACKOFFS_MS) - 1)]
+    await asyncio.sleep(random.uniform(0, max_ms) / 1000)  # noqa: S311  no secret
+    return True
 
 
 # ruff: noqa: SLF001  the functions below are no methods, so that users see only the calls

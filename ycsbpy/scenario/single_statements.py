@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.native_path import SingleStatements
 from ycsbpy.drivers.places import note_place
+from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.steps import result_of_exception, with_parameters
 
@@ -51,6 +52,7 @@ def single_statements(
         place=empty.places.pop(),
         events_without_rows=empty.events,
         failure_without_rows=failure,
+        max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else RETRIES,
     )
 
 

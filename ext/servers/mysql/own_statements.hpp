@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "servers/mysql/literals.hpp"
 #include "servers/mysql/packets.hpp"
 #include "servers/mysql/values.hpp"
 #include "servers/sql/own_statements.hpp"
@@ -22,7 +23,8 @@ namespace ycsbpy::mysql {
 
 class OwnStatements final : public sql::StatementCodec {
   public:
-    explicit OwnStatements(std::size_t most_prepared) : _prepared(std::max<std::size_t>(most_prepared, 1)) {}
+    /// With `most_prepared` 0, each statement is sent as text, with its values as literals.
+    explicit OwnStatements(std::size_t most_prepared) : _prepared(most_prepared) {}
 
     void send(std::uint64_t id, std::string_view text) override {
         reply.clear();
@@ -30,7 +32,11 @@ class OwnStatements final : public sql::StatementCodec {
         _columns.clear();
         _text = text;
         if (id == 0) {
+            parameters.clear();
             return send_as_text();
+        }
+        if (_prepared.is_off()) {
+            return only_prepares ? complete() : send_as_text();
         }
         _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
         const auto* const prepared = find_for_types();
@@ -61,22 +67,17 @@ class OwnStatements final : public sql::StatementCodec {
     // ---- requests
 
     /// Once a parameter was a number, MySQL converts all its later values to numbers. So values of other types get a
-    /// statement of their own. NULL fits all types. Merged inserts have too many patterns of types to keep them all.
+    /// statement of their own. NULL fits all types.
     [[nodiscard]] const sql::PreparedStatements::Entry* find_for_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);
         _new.types.assign(parameters.size(), kNull);
         bool fits_first = true;
         for (std::size_t i = 0; i < _new.types.size(); ++i) {
-            const char type = static_cast<char>(type_in_key(parameters[i].type));
+            const char type = static_cast<char>(parameters[i].type);
             const char earlier = first != nullptr && i < first->types.size() ? first->types[i] : kNull;
             _new.types[i] = type == kNull ? earlier : type;
             fits_first = fits_first && (earlier == kNull || earlier == _new.types[i]);
-        }
-        if (!fits_first && only_stores) {
-            _packets.close_statement(out, first->handle);
-            _prepared.forget(_key);
-            return nullptr;
         }
         if (!fits_first) {
             return _prepared.find(_key.append(_new.types));
@@ -87,24 +88,25 @@ class OwnStatements final : public sql::StatementCodec {
         return first;
     }
 
-    /// An insert stores each number exactly, whatever type of number came before it.
-    [[nodiscard]] sql::Type type_in_key(sql::Type type) const noexcept {
-        const bool is_number = type == sql::Type::boolean || type == sql::Type::real || type == sql::Type::decimal;
-        return only_stores && is_number ? sql::Type::integer : type;
-    }
-
     void prepare() {
         _prepared.make_room(_text.size(), [this](std::uint32_t handle) {
             _packets.close_statement(out, handle);
             ++displaced;
         });
-        _packets.request(out, kPrepare, _text);
+        const std::size_t start = Packets::begin_request(out, kPrepare);
+        std::replace_copy(_text.begin(), _text.end(), out.room(_text.size()), kPlaceholder, '?');
+        _packets.end_request(out, start);
         _next = Next::prepared;
     }
 
     void send_as_text() {
+        const std::size_t start = Packets::begin_request(out, kQuery);
+        if (!write_with_literals(out, _text, parameters)) {
+            out.clear();
+            return refused(std::string(kWrongArguments), "MySQL has no NaN and no infinity");
+        }
+        _packets.end_request(out, start);
         reply.has_run = true;
-        _packets.request(out, kQuery, _text);
         _is_text = true;
         _next = Next::result;
     }

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "servers/mysql/packets.hpp"
+#include "servers/sql/number_text.hpp"
 #include "servers/sql/own_statements.hpp"
 
 namespace ycsbpy::mysql {
@@ -64,8 +65,11 @@ class Column {
         }
     }
 
-    /// Add a value that has come as text.
+    /// Add a value that has come as text. The result is the same as from the binary form.
     void add_text(std::string_view text, sql::Reply& reply) const {
+        if (_is_boolean && (text == "0" || text == "1")) {
+            return reply.add_integer(sql::Type::boolean, text == "1");
+        }
         switch (_type) {
             case type::kOldDecimal:
             case type::kDecimal:
@@ -83,6 +87,7 @@ class Column {
             case type::kDateTime:
             case type::kTimestamp:
             case type::kTime:
+                return reply.add_data(sql::Type::text, without_trailing_zeros(text));
             case type::kJson:
                 return reply.add_data(sql::Type::text, text);
             default:
@@ -105,7 +110,7 @@ class Column {
     /// By its shortest digits, so that 0.1 stays 0.1.
     static void add_float(float value, sql::Reply& reply) {
         char digits[32];
-        reply.add_data(sql::Type::real_text, {digits, std::to_chars(digits, digits + sizeof digits, value).ptr});
+        reply.add_data(sql::Type::real_text, sql::number_text(value, digits));
     }
 
     /// The server leaves out the last parts of a date or a time if they are zero.
@@ -131,12 +136,16 @@ class Column {
         const unsigned seconds = next_part(parts, 1), microseconds = next_part(parts, 4);
         char digits[48];
         std::snprintf(digits, sizeof digits, "%02u:%02u:%02u.%06u", hours, minutes, seconds, microseconds);
-        std::string text = digits;
-        text.erase(text.find_last_not_of('0') + 1);
-        if (text.back() == '.') {
-            text.pop_back();
+        return std::string(without_trailing_zeros(digits));
+    }
+
+    /// Shorten the fraction of a time's seconds.
+    [[nodiscard]] static std::string_view without_trailing_zeros(std::string_view time) {
+        if (time.find('.') == time.npos) {
+            return time;
         }
-        return text;
+        const std::size_t last = time.find_last_not_of('0');
+        return time.substr(0, time[last] == '.' ? last : last + 1);
     }
 
     std::uint8_t _type = type::kNull;

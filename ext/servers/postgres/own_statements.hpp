@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "servers/postgres/messages.hpp"
+#include "servers/sql/number_text.hpp"
 #include "servers/sql/own_statements.hpp"
 #include "servers/worker/lost.hpp"
 
@@ -52,7 +53,10 @@ class OwnStatements final : public sql::StatementCodec {
             return;
         }
         _next = Next::bound;
-        if (const auto* const prepared = _prepared.find(_key)) {
+        if (is_uncached) {
+            parse({}, text);
+            _next = Next::parsed;
+        } else if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
         } else {
             prepare(text);
@@ -146,7 +150,9 @@ class OwnStatements final : public sql::StatementCodec {
         }
     }
 
-    [[nodiscard]] std::string_view prefix() const noexcept { return _prepared.is_off() ? std::string_view() : _prefix; }
+    [[nodiscard]] std::string_view prefix() const noexcept {
+        return _prepared.is_off() || is_uncached ? std::string_view() : _prefix;
+    }
 
     void prepare(std::string_view text) {
         _prepared.make_room(text.size(), [this](std::uint32_t handle) {
@@ -231,7 +237,7 @@ class OwnStatements final : public sql::StatementCodec {
     template <class Number>
     void write_digits(Number number) {
         char digits[32];
-        write_data({digits, std::to_chars(digits, digits + sizeof digits, number).ptr});
+        write_data(sql::number_text(number, digits));
     }
 
     void write_data(std::string_view data) {
@@ -260,7 +266,10 @@ class OwnStatements final : public sql::StatementCodec {
                 return go_on(Next::parsed, Next::parsed);
             case '1':
                 go_on(Next::parsed, only_prepares ? Next::ready : Next::bound);
-                return _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
+                if (!is_uncached) {
+                    _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
+                }
+                return;
             case '2':
                 reply.has_run = true;
                 return go_on(Next::bound, Next::description);

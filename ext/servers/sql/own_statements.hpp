@@ -226,7 +226,7 @@ class StatementCodec {
     /// Whether `send` prepares the statement without executing it. If it is prepared already, or the cache is full,
     /// nothing is written and the reply is complete at once.
     bool only_prepares = false;
-    bool only_stores = false;   ///< whether the current statement does nothing with its values but insert them
+    bool is_uncached = false;   ///< whether PostgreSQL gets the current statement as the unnamed one
     std::size_t displaced = 0;  ///< counts the prepared statements that had to make room for others
 };
 

@@ -12,6 +12,8 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <random>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -30,14 +32,20 @@ class SingleStatements final : public servers::Codec {
         std::function<std::unique_ptr<StatementCodec>(const servers::Words& login, std::size_t most_prepared)>;
 
     SingleStatements(servers::Context& context, MakeProtocol make_protocol)
-        : _context(context), _make_protocol(std::move(make_protocol)), _settings(context.ask({"settings"})) {
+        : _context(context),
+          _make_protocol(std::move(make_protocol)),
+          _settings(context.ask({"settings"})),
+          _conflicts(context.ask({"conflicts"})),
+          _max_backoffs_ns(context.ask({"max_backoffs_ns"})) {
         for (const std::string& text : context.ask({"to_prepare"})) {
             _to_prepare.push_back(&find(text));
         }
     }
 
+    /// The last word of the login says whether the session prepares all statements before its first call.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
-        return std::make_unique<Session>(*this, _make_protocol(login, _settings.most_prepared));
+        const bool prepares_ahead = servers::number(login.back()) != 0;
+        return std::make_unique<Session>(*this, _make_protocol(login, _settings.most_prepared), prepares_ahead);
     }
 
     void call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
@@ -48,6 +56,20 @@ class SingleStatements final : public servers::Codec {
             counts.sum_ns += elapsed_ns;
             counts.max_ns = std::max(counts.max_ns, elapsed_ns);
         }
+    }
+
+    [[nodiscard]] std::optional<std::int64_t> plan_retry(const servers::Call& call, std::size_t retries,
+                                                         std::int64_t total_ns) override {
+        if (retries == _settings.max_retries || std::cmp_greater(total_ns, _settings.retry_limit_ns) ||
+            std::ranges::find(_conflicts, call.error()) == _conflicts.end()) {
+            return std::nullopt;
+        }
+        const auto max_ns = servers::number(_max_backoffs_ns.at(std::min(retries, _max_backoffs_ns.size() - 1)));
+        const auto backoff_ns = static_cast<std::int64_t>(_jitter() % max_ns);
+        servers::StatementCounts& counts = find(call.rows.front().key).counts;
+        ++counts.retries;
+        counts.backoff_ns += backoff_ns;
+        return backoff_ns;
     }
 
     void add_statement_counts(std::vector<servers::StatementCounts>& all) const override {
@@ -64,12 +86,16 @@ class SingleStatements final : public servers::Codec {
             : most_prepared(servers::number(words.at(0))),
               most_result_bytes(servers::number(words.at(1))),
               error_without_rows(words.at(2)),
-              detail_without_rows(words.at(3)) {}
+              detail_without_rows(words.at(3)),
+              max_retries(servers::number(words.at(4))),
+              retry_limit_ns(servers::number(words.at(5))) {}
 
         std::size_t most_prepared;
         std::size_t most_result_bytes;
         std::string error_without_rows;  ///< empty if an operation may find no row
         std::string detail_without_rows;
+        std::size_t max_retries;
+        std::uint64_t retry_limit_ns;
     };
 
     struct Known {
@@ -80,17 +106,17 @@ class SingleStatements final : public servers::Codec {
 
     class Session final : public servers::Session {
       public:
-        Session(SingleStatements& codec, std::unique_ptr<StatementCodec> protocol)
+        Session(SingleStatements& codec, std::unique_ptr<StatementCodec> protocol, bool prepares_ahead)
             : _codec(codec), _protocol(std::move(protocol)) {
             _protocol->reply.most_bytes = codec._settings.most_result_bytes;
-            prepare_next();
+            if (prepares_ahead) {
+                prepare_next();
+            }
         }
 
         [[nodiscard]] bool takes_call() const noexcept override { return _statement == nullptr; }
 
-        [[nodiscard]] std::int64_t opening_requests() const noexcept override {
-            return std::max<std::int64_t>(1, static_cast<std::int64_t>(_prepared));
-        }
+        [[nodiscard]] bool is_preparing() const noexcept override { return _statement != nullptr && _call == nullptr; }
 
         /// Even a query counts as a write, as on the other path: without a response, its outcome is unknown.
         void begin(servers::Call& call) override {
@@ -223,6 +249,9 @@ class SingleStatements final : public servers::Codec {
     servers::Context& _context;
     MakeProtocol _make_protocol;
     Settings _settings;
+    servers::Words _conflicts;        ///< the names of the errors after which a statement is retried
+    servers::Words _max_backoffs_ns;  ///< for each retry; the last one repeats
+    std::minstd_rand _jitter{std::random_device()()};
     std::deque<Known> _statements;  ///< one for each table; they never move
     std::unordered_map<std::string_view, Known*> _by_text;
     std::vector<Known*> _to_prepare;

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string_view>
 #include <vector>
@@ -41,8 +42,9 @@ class Session {
     /// follows it. The worker closes the connection if that rest grows beyond a limit.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes, std::int64_t now_ns) = 0;
 
-    /// How many requests the session has sent to get ready for calls. Each of them may take as long as a call.
-    [[nodiscard]] virtual std::int64_t opening_requests() const noexcept { return 1; }
+    /// Whether the session waits for a statement that it prepares ahead of its calls. Like a call, that request has a
+    /// timeout of its own, and is cancelled in the server if the connection is closed.
+    [[nodiscard]] virtual bool is_preparing() const noexcept { return false; }
 
     /// Called four times a second.
     virtual void tick(std::int64_t /*now_ns*/) {}
@@ -80,8 +82,13 @@ class Codec {
 
     // ---- for a codec that counts a scenario's statements
 
-    /// A call has its outcome, with or without a reply. The time is that since its operation began.
+    /// A call has its outcome, with or without a reply. The time is that since its attempt began.
     virtual void call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
+    /// Decide whether an ended call is retried, and return the backoff. `total_ns` is the time of all its attempts.
+    [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const Call&, std::size_t /*retries*/,
+                                                                 std::int64_t /*total_ns*/) {
+        return std::nullopt;
+    }
     virtual void add_statement_counts(std::vector<StatementCounts>&) const {}
 };
 

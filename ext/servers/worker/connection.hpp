@@ -70,7 +70,7 @@ class Connection {
     // ---- for the worker
 
     std::uint64_t ticket = 0;
-    std::int64_t added_ns = 0;
+    std::int64_t opening_ns = 0;  ///< when it was added, or began to prepare its latest statement
     std::uint32_t id = 0;
     std::uint32_t pool = 0;
     std::uint32_t calls = 0;   ///< in flight

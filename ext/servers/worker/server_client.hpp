@@ -14,7 +14,7 @@ namespace ycsbpy::servers {
 
 class Connection;
 
-enum class Wait : std::uint8_t { nothing, due, connection, answer };
+enum class Wait : std::uint8_t { nothing, due, connection, answer, backoff };
 
 class Client : public engine::PhaseClient {
   public:
@@ -22,6 +22,7 @@ class Client : public engine::PhaseClient {
     Call call;
     std::uint32_t pool = 0;            ///< in which the call waits
     Connection* connection = nullptr;  ///< on which it waits for its answer
+    std::size_t retries = 0;           ///< of the current operation
 
     void begin_first_call(Context& context) {
         static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,

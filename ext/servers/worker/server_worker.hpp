@@ -1,8 +1,8 @@
 // One thread of the engine for database servers: its pools of connections, and the calls that wait for one.
 //
-// The outcomes are those of `ycsbpy/databases/common/calls.py`. Nothing is sent twice, and a call that is given up
-// closes its connection, because nobody knows what that will deliver next. Free connections are used in turn, so that
-// several servers get even load at any rate.
+// The outcomes are those of `ycsbpy/databases/common/calls.py`. Only a scenario's statement is sent again, after a
+// conflict. A call that is given up closes its connection, because nobody knows what that will deliver next. Free
+// connections are used in turn, so that several servers get even load at any rate.
 #pragma once
 
 #include <algorithm>
@@ -60,6 +60,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         for (const auto& connection : std::exchange(_connections, {})) {
             try {
                 if (connection != nullptr && !connection->is_closed) {
+                    cancel_unanswered(*connection);
                     connection->session().leave();
                     static_cast<void>(connection->send());
                 }
@@ -109,6 +110,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 use(connection, [&] {
                     if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
                         _received_ns = connection.receive(_room);
+                        if (connection.calls == 0 && connection.session().is_preparing()) {
+                            connection.opening_ns = _received_ns;
+                        }
                     }
                 });
             }
@@ -126,8 +130,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 use(*connection, [&] {
                     connection->session().tick(now);
                     const bool is_useless = connection->calls == 0 && !connection->session().takes_call();
-                    if (is_useless &&
-                        (now - connection->added_ns) / connection->session().opening_requests() > _plan.timeout_ns) {
+                    if (is_useless && now - connection->opening_ns > _plan.timeout_ns) {
                         throw Lost("it does not get ready");
                     }
                 });
@@ -179,7 +182,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             std::make_unique<Connection>(std::move(arrival.wire), _codec->open(arrival.login), _plan.longest_message);
         Connection& connection = *_connections[id];
         connection.id = id;
-        connection.added_ns = loop::now_ns();
+        connection.opening_ns = loop::now_ns();
         connection.pool = arrival.pool;
         connection.ticket = arrival.ticket;
         _reactor.add(connection.fd(), loop::kReadable, id);
@@ -271,9 +274,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const bool was_busy = std::exchange(_is_busy, true);
         _reactor.remove(connection.fd());
         _closed.push_back(connection.id);
-        if (connection.calls > connection.session().ended.size()) {
-            _shared.unanswered.put({connection.ticket, loop::Fd(duplicate(connection.fd()))});
-        }
+        cancel_unanswered(connection);
         if (!_told_forced) {
             _shared.lost.put(connection.ticket);
         }
@@ -292,6 +293,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             }
         }
         _is_busy = was_busy;
+    }
+
+    /// Let Python cancel what the server may still work on for a connection that is being closed.
+    void cancel_unanswered(Connection& connection) {
+        if (connection.calls > connection.session().ended.size() || connection.session().is_preparing()) {
+            _shared.unanswered.put({connection.ticket, loop::Fd(duplicate(connection.fd()))});
+        }
     }
 
     /// The message shows that a connection leads to the wrong server. `ycsbpy/databases/common/renewals.py` has the
@@ -375,6 +383,18 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             client.key = _source.key_of(client.op, _key_room.data());
         }
         client.call.client = index;
+        client.retries = 0;
+        begin_attempt(client, index);
+    }
+
+    /// The backoff before a retry has ended.
+    void timer_rang(Client& client, std::uint32_t index, std::int64_t now) {
+        ++client.retries;
+        renew(client, index, now);
+        begin_attempt(client, index);
+    }
+
+    void begin_attempt(Client& client, std::uint32_t index) {
         client.begin_first_call(_context);
         wait_in(_codec->pool_of(client.call), index);
         match();
@@ -383,8 +403,12 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     void call_ended(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         client.call.fail_unsettled("bad_reply", "the reply says nothing about a record");
-        _codec->call_ended(client.call, now - client.start_ns);
-        if (!client.begin_second_call(_context, now)) {
+        _codec->call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
+        const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_told_forced;
+        if (const auto backoff_ns =
+                may_retry ? _codec->plan_retry(client.call, client.retries, now - client.start_ns) : std::nullopt) {
+            set_timer(client, index, now + *backoff_ns, Wait::backoff);
+        } else if (!client.begin_second_call(_context, now)) {
             end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
         } else if (_told_forced) {
             client.call.give_up("interrupted", {});
@@ -416,6 +440,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     void stop_waiting(std::uint32_t index, std::string_view error, std::string_view detail, std::int64_t now) {
+        if (Client& client = _clients[index]; client.wait == Wait::backoff) {  // its last attempt has failed
+            return end_operation(client, index, Outcome::failed, client.call.error(), client.call.detail(), now);
+        }
         auto& waiting = _pools[_clients[index].pool].waiting;
         waiting.erase(std::ranges::find(waiting, index));
         _clients[index].call.give_up(error, detail);

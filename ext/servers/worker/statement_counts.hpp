@@ -13,6 +13,8 @@ struct StatementCounts {
     std::uint64_t succeeded = 0;
     std::int64_t sum_ns = 0;
     std::int64_t max_ns = 0;
+    std::uint64_t retries = 0;
+    std::int64_t backoff_ns = 0;
     std::uint64_t rows = 0;
     std::uint64_t empty_queries = 0;
     std::uint64_t empty_writes = 0;

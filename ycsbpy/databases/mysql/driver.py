@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import re
 from collections import Counter
@@ -15,6 +16,7 @@ from asyncmy.errors import MySQLError
 from ycsbpy.config.config import BY_SCHEME, IN_URL
 from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
+from ycsbpy.config.no_effect import no_effect
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.renewals import Renewals
@@ -24,7 +26,7 @@ from ycsbpy.databases.mysql.connection import Library, MysqlConnection, query_te
 from ycsbpy.databases.mysql.counters import read_mysql
 from ycsbpy.databases.mysql.design import design_of
 from ycsbpy.databases.mysql.login import log_in, with_remedy
-from ycsbpy.databases.mysql.session import STATE, USUAL_SETUP, corrections, set_up
+from ycsbpy.databases.mysql.session import MARK_SESSION, STATE, USUAL_SETUP, corrections, set_up
 from ycsbpy.databases.mysql.variables import session_variables, try_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -45,6 +47,7 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import WHO_AM_I_IN_CLUSTER, TidbLeftover
 from ycsbpy.databases.tidb.layout import KeyChoice
 from ycsbpy.databases.tidb.limits import limits_of
+from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -56,7 +59,9 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.native_path import Words
     from ycsbpy.databases.common.watcher import Reading
     from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.sql.checks import Checks
     from ycsbpy.databases.sql.layout import TableName
+    from ycsbpy.drivers.capabilities import Intent
 
 __all__ = ["MysqlDriver"]
 
@@ -107,6 +112,8 @@ class _Mysql(Dialect):
     """Known after ``identify``."""
     who_am_i = ""
     """The query for a connection's session, if the server is known to answer it."""
+    is_run = False
+    _are_variables_checked = False
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
@@ -116,7 +123,7 @@ class _Mysql(Dialect):
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
-        self._variables = session_variables(config)
+        self.variables = session_variables(config)
         self._key = KeyChoice(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
         self.renewals = Renewals(_WRONG_SERVER.values())
         self._version = ""
@@ -161,8 +168,8 @@ class _Mysql(Dialect):
         connection = MysqlConnection(library, host, port)
         try:
             await self._set_up(connection, self.session_setup)
-            if self.set_variables:
-                await connection.command(self.set_variables)
+            if set_variables := self.variables_statement():
+                await connection.command(set_variables)
             if who_am_i:
                 await _name_session(connection, who_am_i)
         except BaseException:
@@ -177,6 +184,8 @@ class _Mysql(Dialect):
             await _name_session(connection, who_am_i)
             if connection.session is not None:
                 self.who_am_i = who_am_i
+        if self.who_am_i and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
+            self.session_setup = (*self.session_setup, MARK_SESSION)
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, MysqlConnection)
@@ -219,10 +228,14 @@ class _Mysql(Dialect):
 
     async def apply_variables(self, connection: SqlConnection) -> str:
         """Set the user's variables in this session and all later ones. Returns their values for reports."""
-        shown = [await try_variable(connection, variable, is_tidb=self.is_tidb) for variable in self._variables]
-        if self._variables:
-            self.set_variables = "SET " + ", ".join(variable.assignment for variable in self._variables)
+        shown = [await try_variable(connection, variable, is_tidb=self.is_tidb) for variable in self.variables]
+        self._are_variables_checked = True
         return "; ".join(shown)
+
+    def variables_statement(self) -> str:
+        is_client_of_run = self.is_run and not reads_the_leader()
+        assignments = [each.assignment for each in self.variables if is_client_of_run or not each.is_only_for_runs]
+        return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
 
     def message(self, error: Exception) -> str:
         cause = error.__cause__
@@ -453,8 +466,7 @@ class MysqlPath(SqlPath):
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         """After a failure, the connection tries the next server."""
-        addresses = self._dialect.addresses
-        host, port = addresses[(number + self._failures[number]) % len(addresses)]
+        host, port = self._dialect.address_of(number, self._failures[number])
         self._failures[number] += 1
         with self._dialect.trying(host, port):
             await wire.connect(self._dialect.socket or (host, port))
@@ -472,8 +484,13 @@ class MysqlPath(SqlPath):
 
 class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
-        SqlDriver._ycsbpy_capabilities, native=MysqlPath, skips_equal_writes=True, may_be_tidb=True
+        SqlDriver._ycsbpy_capabilities,
+        native=MysqlPath,
+        skips_equal_writes=True,
+        may_be_tidb=True,
+        check_server=lambda driver, intent: driver.check_server(intent),
     )
+    dialect: _Mysql
     name: ClassVar[str] = "mysql"
     own_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
     _session_variables = ""
@@ -485,6 +502,14 @@ class MysqlDriver(SqlDriver):
             Kind.TEXT,
             None,
             "A session variable for all connections, such as mysql.session.tidb_txn_mode=optimistic.",
+        ),
+        Property(
+            "mysql.prepare",
+            Kind.CHOICE,
+            "auto",
+            "Whether a scenario uses prepared statements. never sends the SQL with its values in each execution, like "
+            "sysbench's --db-ps-mode=disable. auto is always.",
+            choices=("auto", "always", "never"),
         ),
         Property(
             "mysql.force_index", Kind.BOOL, "true", "Tell reads and scans to use the primary key.", tools=(Tool.GO,)
@@ -514,7 +539,22 @@ class MysqlDriver(SqlDriver):
     @property
     def is_tidb(self) -> bool:
         """Known when the driver is open."""
-        return isinstance(self.dialect, _Mysql) and self.dialect.is_tidb
+        return self.dialect.is_tidb
+
+    def checks(self, intent: Intent) -> Checks:
+        self.dialect.is_run = intent.command == "run" and not intent.verifies
+        if intent.config.text("mysql.prepare") == "never":
+            if intent.is_scenario:
+                self.dialect.names_statements = False
+            else:
+                intent.warn(no_effect("mysql.prepare", "it is for scenarios, such as oltp"))
+        return super().checks(intent)
+
+    async def check_server(self, intent: Intent) -> None:
+        await self.checks(intent).perform()
+        if self.dialect.is_run and (seconds := sum(each.staleness_s for each in self.dialect.variables)):
+            intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
+            await asyncio.sleep(seconds)
 
     async def rows_after(self, statements: Sequence[str], query: str) -> Sequence[Sequence[Any]]:
         """Run statements that may take long, and then a query on the same connection. Raises ``ClusterError``."""
@@ -528,7 +568,6 @@ class MysqlDriver(SqlDriver):
 
     async def _identify(self) -> str:
         dialect, ask = self.dialect, self._catalog.optional.ask
-        assert isinstance(dialect, _Mysql)
         await ask("the session's state", dialect.correct_sessions)
         server = await super()._identify()
         await ask("the session's number", dialect.name_session)
@@ -543,10 +582,10 @@ class MysqlDriver(SqlDriver):
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._rows_if_allowed(self._spare, lambda connection: query_texts(connection, sql))
 
-        def strict_query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._calls.ask(self._spare, query_texts, sql)
+        async def strict_query(sql: str) -> Sequence[Sequence[Any]]:
+            with reading_the_leader():
+                return await self._calls.ask(self._spare, query_texts, sql)
 
-        assert isinstance(self.dialect, _Mysql)
         if self.dialect.is_tidb:
             from ycsbpy.databases.tidb.counters import read_tidb
 

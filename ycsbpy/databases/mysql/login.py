@@ -110,8 +110,8 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
 
     _status(reply)  # it must be an OK
     await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
-    if dialect.set_variables:
-        await packets.command(dialect.set_variables)
+    if set_variables := dialect.variables_statement():
+        await packets.command(set_variables)
     return session_name(await packets.short_text(who_am_i), number) if who_am_i else None
 
 

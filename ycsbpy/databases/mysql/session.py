@@ -11,7 +11,15 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
-__all__ = ["IN_TRANSACTION", "MODES_THAT_CHANGE_VALUES", "STATE", "USUAL_SETUP", "corrections", "set_up"]
+__all__ = [
+    "IN_TRANSACTION",
+    "MARK_SESSION",
+    "MODES_THAT_CHANGE_VALUES",
+    "STATE",
+    "USUAL_SETUP",
+    "corrections",
+    "set_up",
+]
 
 IN_TRANSACTION = 1
 """The flag in the status of a reply."""
@@ -20,6 +28,8 @@ USUAL_SETUP: tuple[str, ...] = (
     "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",  # or a value may be cut, and reported as written
     "SET autocommit = 1",
 )
+MARK_SESSION = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
+"""Lets ``waits.py`` recognize the sessions of all workers. Nobody ever waits for such a lock."""
 STATE = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
 """Its row has the arguments of ``corrections``. A LIMIT overrides ``sql_select_limit``."""
 

@@ -16,7 +16,7 @@ from asyncmy.errors import MySQLError
 
 from ycsbpy.config.masking import masked, safe_text
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mysql.connection import query_texts
+from ycsbpy.databases.mysql.connection import query_texts, whole_number
 from ycsbpy.databases.mysql.session import MODES_THAT_CHANGE_VALUES
 from ycsbpy.databases.sql.settings import split_options
 from ycsbpy.errors import PropertyError
@@ -43,6 +43,13 @@ _RESTRICTED = (
     ("tidb_batch_commit", "0|off|false", "a transaction could be committed in part"),
 )
 """Variables that can falsify results: a pattern for the name, a pattern for the allowed values, and the reason."""
+_ONLY_FOR_RUNS = re.compile(
+    "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
+    "|(tx|transaction)_read_only|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
+)
+"""Variables that make a session read old data, or reject valid statements."""
+_MAX_STALENESS_WAIT_S = 30
+"""TiDB reads the newest data that all replicas are known to have, and TiKV advances that time every 20 s."""
 
 
 class Variable(NamedTuple):
@@ -58,6 +65,17 @@ class Variable(NamedTuple):
             modes = self.literal.replace("DEFAULT", "@@sql_mode")
             return f"@@SESSION.sql_mode = CONCAT({modes}, ',STRICT_ALL_TABLES')"
         return f"@@SESSION.{self.name} = {self.literal}"
+
+    @property
+    def is_only_for_runs(self) -> bool:
+        """Whether only the clients of a run get this variable, because it would break loads and metadata."""
+        return _ONLY_FOR_RUNS.fullmatch(self.name) is not None
+
+    @property
+    def staleness_s(self) -> int:
+        """How long a session with this variable may miss new tables and rows."""
+        seconds = whole_number(self.literal.strip("'-")) if self.name == "tidb_read_staleness" else 0
+        return min(seconds, _MAX_STALENESS_WAIT_S)
 
     def error(self, reason: str) -> PropertyError:
         return PropertyError(_PREFIX + printable(self.name), safe_text(reason), self.where)
@@ -101,6 +119,9 @@ async def try_variable(connection: SqlConnection, variable: Variable, *, is_tidb
         await connection.command(f"SET {variable.assignment}")
         warnings = {code: message for _, code, message in await query_texts(connection, "SHOW WARNINGS")}
         ((value,),) = await query_texts(connection, f"SELECT @@{variable.name}")
+        if variable.is_only_for_runs:
+            await connection.command(f"SET @@SESSION.{variable.name} = DEFAULT")
+            remarks.append("only in runs")
     except MySQLError as error:
         if not getattr(error, "sqlstate", None):  # the connection has failed
             raise

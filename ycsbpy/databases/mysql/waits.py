@@ -1,7 +1,8 @@
 """What our sessions in MySQL and MariaDB are doing. Any user may see that for the sessions of the same user.
 
-These servers show no name for a session, and workers do not know each other's sessions. So a session of our user in our
-database counts as ours once it was seen with a prepared statement, which shells and most scripts never send.
+These servers show no name for a session, and workers do not know each other's sessions. So each of ours holds a named
+lock (``MARK_SESSION``). Behind a proxy and on Galera it has none, so a session of our user in our database also counts
+as ours once it was seen with a prepared statement, which shells and most scripts never send.
 
 The list of processes shows a wait for a row like work. InnoDB tells these waits and their holders, but only with the
 privilege ``PROCESS``. Without it, the counter ``lock_s`` still has their time.
@@ -34,7 +35,8 @@ _MIN_PAUSE_S = 0.105
 the cache only after 0.1 s without a read."""
 _MOST_WAITERS = 64
 """InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
-SESSIONS = """SELECT id, command, state, LEFT(info, 300) FROM information_schema.processlist
+SESSIONS = """SELECT id, command, state, LEFT(info, 300), IS_USED_LOCK(CONCAT('ycsbpy ', id))
+FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""
 _ROW_LOCKS = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
 WHERE trx_state = 'LOCK WAIT' OR trx_id IN ({blocking}) ORDER BY trx_started"""
@@ -70,7 +72,9 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
         return ()
 
     async def look() -> Look:
-        sessions = await connection.rows(SESSIONS)
+        rows = await connection.rows(SESSIONS)
+        ours.update(number for number, *_, is_marked in rows if is_marked)
+        sessions = [row[:-1] for row in rows]
         active = sum(text is not None for *_, text in sessions)
         return look_of(sessions, await row_locks() if 0 < active <= _MOST_WAITERS else (), ours)
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import heapq
 import itertools
+import math
 import re
 from functools import partial
 from typing import TYPE_CHECKING
@@ -12,10 +14,12 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
 from ycsbpy.databases.common.wire import Wire
-from ycsbpy.databases.sql.statements.parsing import calls_procedure
+from ycsbpy.databases.sql.statements.parsing import Effect, calls_procedure
+from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
+from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -42,8 +46,11 @@ _MISTAKES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
 """The SQLSTATEs of statements that are wrong, or that break a rule of the schema. They have changed nothing."""
 _WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
 """The same among MySQL's errors with the general SQLSTATE."""
+_AMBIGUOUS_RESULT = "40003"
+"""After any other error, a query has changed nothing, even if it calls a function that writes."""
 _WRONG_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _WRONG_INFERENCES = ("invalid input syntax for type interval", "could not determine data type of parameter")
+_MISPLACED_LIST = re.compile(r'invalid input syntax for type [\w ]+: "\{.*|operator does not exist: [^[]* text\[\]')
 _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $1::timestamp"
 
 
@@ -59,11 +66,13 @@ class Channels(Connector[SqlChannel]):
         self._dialect, self._path, self._clients = dialect, path, clients
         self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
         self._numbers = itertools.count()
+        self._free_numbers: list[int] = []
+        """A heap. A connection's number decides its server, so a new connection takes the lowest free number."""
 
     async def connect(self) -> SqlChannel:
-        wire = Wire()
+        wire, number = Wire(), heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers)
         try:
-            login = await self._path.logged_in(wire, 0, next(self._numbers))
+            login = await self._path.logged_in(wire, 0, number)
             channel = SqlChannel(
                 wire.native,
                 wire.fd,
@@ -76,8 +85,9 @@ class Channels(Connector[SqlChannel]):
             )
         except BaseException:
             wire.close()
+            heapq.heappush(self._free_numbers, number)
             raise
-        channel.before_closing = partial(_cancel_statement, wire)
+        channel.before_closing = partial(self._before_closing, wire, number)
         try:
             if self.set_up is not None:
                 await self.set_up(channel)
@@ -86,12 +96,33 @@ class Channels(Connector[SqlChannel]):
             raise
         return channel
 
+    def _before_closing(self, wire: Wire, number: int, channel: SqlChannel) -> None:
+        heapq.heappush(self._free_numbers, number)
+        if channel.is_busy:
+            wire.cancel_call(duplicate_socket(wire.fd))
+
     def most_prepared(self) -> int:
-        """The size of each connection's prepared statement cache."""
+        """The size of each connection's prepared statement cache; 0 if nothing is prepared."""
         if not self._dialect.names_statements:
             return 0
-        limit = self._dialect.prepared_limit
-        return _MOST_PREPARED if limit is None else min(_MOST_PREPARED, int(_OUR_SHARE * limit) // self._clients)
+        if (limit := self._dialect.prepared_limit) is None:
+            return _MOST_PREPARED
+        return max(1, min(_MOST_PREPARED, int(_OUR_SHARE * limit) // self._clients))
+
+    def check_cache_size(self, statements: int) -> None:
+        """Warn before a run if each client has more statements than its cache holds."""
+        if not 0 < (size := self.most_prepared()) < statements:
+            return
+        advice = "use fewer tables"
+        if statements <= _MOST_PREPARED:
+            needed = math.ceil(statements * self._clients / _OUR_SHARE / 1000) * 1000
+            advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
+        prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
+        connection_log().cache_warning = make_problem(
+            Kind.STATEMENTS_NOT_KEPT,
+            f"each client has {statements:,} statements and can keep {size:,} prepared, so preparing is part of the "
+            f"latency; {advice}, or add -p {prefix}.prepare=never",
+        )
 
     def abort(self, connection: SqlChannel) -> None:
         connection.leave()
@@ -102,26 +133,36 @@ class Channels(Connector[SqlChannel]):
     def place_of(self, connection: SqlChannel) -> str:
         return connection.server
 
-    # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything.
+    # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything. It has an
+    # ``autocommit_effect`` if it was sent outside of a transaction.
 
-    def refused(self, server: str, code: str, text: str, is_reversible: bool, /) -> StatementError | None:
+    def refused(
+        self, server: str, code: str, text: str, is_reversible: bool, autocommit_effect: int | None, /
+    ) -> StatementError | None:
         """Like ``error_of``. If the error shows a failover, the connections to this server are renewed."""
-        error = self.error_of(code, text, is_reversible=is_reversible)
+        error = self.error_of(code, text, autocommit_effect, is_reversible=is_reversible)
         if error is not None and self.renewals.is_sign(error.result):
             self.renewals.note_sign(server, error.result.detail)
         return error
 
-    def error_of(self, code: str, text: str, *, is_reversible: bool) -> StatementError | None:
+    def error_of(
+        self, code: str, text: str, autocommit_effect: int | None, *, is_reversible: bool
+    ) -> StatementError | None:
         """The exception for an error of the server; ``None`` if the server ends the connection after it."""
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, text)
         if result is None:
             return None
         if conflict := _CONFLICTS.get(code) or _CONFLICTS.get(number):
-            return StatementError(Outcome.FAILED, conflict, result.detail)
+            error = StatementError(Outcome.FAILED, conflict, result.detail)
+            error.is_autocommit_conflict = autocommit_effect in (Effect.READS, Effect.WRITES)
+            return error
+        is_failed_query = autocommit_effect == Effect.READS and sqlstate != _AMBIGUOUS_RESULT
         is_mistake = sqlstate.startswith(_MISTAKES) or code.startswith(_WRONG_ARGUMENTS)
-        outcome = Outcome.FAILED if is_reversible or is_mistake else result.outcome
+        outcome = Outcome.FAILED if is_reversible or is_mistake or is_failed_query else result.outcome
         advice = _ADVICE_TO_CAST if text.startswith(_WRONG_INFERENCES) else ""
+        if _MISPLACED_LIST.fullmatch(text):
+            advice = f"; {ADVICE_ON_LISTS}"
         return StatementError(outcome, result.error, result.detail + advice, is_mistake=is_mistake)
 
     def refused_midway(self, error: StatementError, statement: bytes, was_in_transaction: bool, /) -> StatementError:
@@ -151,8 +192,3 @@ class Channels(Connector[SqlChannel]):
     def outside_of_transaction(self) -> StatementError:
         detail = "a statement has ended the transaction early; leave that to ycsbpy, and change no schema in it"
         return StatementError(Outcome.FAILED, "transaction_ended", detail, is_mistake=True)
-
-
-def _cancel_statement(wire: Wire, closing: SqlChannel) -> None:
-    if closing.is_busy:
-        wire.cancel_call(duplicate_socket(wire.fd))

@@ -12,6 +12,7 @@ from abc import ABC, abstractmethod
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from ycsbpy.config.shard import WHOLE
 from ycsbpy.databases.common.cancellations import Cancellations
 from ycsbpy.databases.common.connections import Connector, one_line
 from ycsbpy.databases.common.settings import address_text
@@ -137,8 +138,6 @@ class Dialect(Connector[SqlConnection]):
     """The query that has a row if its parameter is the name of a schema."""
     session_setup: Sequence[str] = ()
     """The statements that follow each login."""
-    set_variables = ""
-    """The statement that then sets the user's session variables. If the server refuses it, the login fails."""
     lost_with_rows = ""
     """What a table loses even if it is only emptied."""
     index_hint = ""
@@ -147,6 +146,7 @@ class Dialect(Connector[SqlConnection]):
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
     prepared_limit: int | None = None
     """How many statements all connections together may prepare."""
+    shard = WHOLE
     has_pooler = False
     only_reads = False
     """Whether the server is known to refuse all writes."""
@@ -163,16 +163,29 @@ class Dialect(Connector[SqlConnection]):
         self.call_it(name)
         self.seconds = min(self.seconds, login.seconds)
         self.cancellations = Cancellations()
-        self._turns = itertools.cycle(self.addresses)
+        self._turns: Iterator[tuple[str, int]] = itertools.cycle(self.addresses)
         self._is_tls_settled = login.needs_tls
+
+    def variables_statement(self) -> str:
+        """The statement that sets the user's session variables at a login, which fails if the server refuses it."""
+        return ""
 
     def call_it(self, name: str) -> None:
         """Give the server the name that it has in messages."""
         self._name, self.place = name, f"{name} at {self.address}"
 
     def connections_for(self, clients: int) -> int:
-        """Each server gets the same number of connections, also if that makes more than there are clients."""
-        return clients + -clients % len(self.addresses)
+        """One for each client. A single process with fewer clients than servers still uses all servers."""
+        return max(clients, len(self.addresses)) if self.shard.is_whole else clients
+
+    def address_of(self, number: int, failures: int = 0) -> tuple[str, int]:
+        """The server of a client's connection. The connections of all shards together go to the servers round-robin,
+        and after each failure to the next one."""
+        return self.addresses[(self.shard.index + number * self.shard.count + failures) % len(self.addresses)]
+
+    def plan_connections(self, numbers: range) -> None:
+        """Let the next calls of ``connect`` make the clients' connections with these numbers."""
+        self._turns = itertools.chain(map(self.address_of, numbers), itertools.cycle(self.addresses))
 
     async def connect(self) -> SqlConnection:
         host, port = next(self._turns)

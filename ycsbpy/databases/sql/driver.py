@@ -12,16 +12,17 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
+from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import READS, WRITES, Calls
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.common.watcher import Reading, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
 from ycsbpy.databases.sql.checks import Checks
-from ycsbpy.databases.sql.dialect import NO_TABLE, NotCommittedError
+from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED, NotCommittedError
 from ycsbpy.databases.sql.layout import Layout, TableName
 from ycsbpy.databases.sql.record_statements import Statements
-from ycsbpy.databases.sql.settings import KEY_LENGTH, check_names, value_length
+from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_length
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, native_path_of
 from ycsbpy.drivers.data_limits import DataLimits
@@ -64,6 +65,7 @@ class SqlDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,
+        replaces_records=lambda driver, table: driver.statements.layout(table).replaces,
         data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
@@ -108,7 +110,9 @@ class SqlDriver(Driver):
         """The connections of the first clients are made in one go, so that a balancer spreads them evenly."""
         if not self._has_clients:
             await self.release_connections()
-        await self._pool.fill(self.dialect.connections_for(count))
+        connections = self.dialect.connections_for(count)
+        self.dialect.plan_connections(range(len(self._pool), connections))
+        await self._pool.fill(connections)
         self._has_clients = True
 
     async def release_connections(self) -> None:
@@ -181,6 +185,8 @@ class SqlDriver(Driver):
     def checks(self, intent: Intent) -> Checks:
         self._own_tables = intent.own_tables
         self._all_clients = max(1, intent.config.integer("threadcount"))
+        if intent.config.value("shard"):
+            self.dialect.shard = Shard.parse(intent.config.text("shard"))
         return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
 
     @abstractmethod
@@ -230,6 +236,9 @@ class SqlDriver(Driver):
         if isinstance(error, NotCommittedError):
             return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
         refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.refusal(error)
+        if refusal is not None and refusal.error == NOT_ALLOWED and NOTES in refusal.detail:
+            grant = f"GRANT SELECT, INSERT, UPDATE, DELETE ON {NOTES} TO {printable(self.dialect.login.user)}"
+            return refusal._replace(detail=f"{refusal.detail}; that table has ycsbpy's metadata, and needs {grant}")
         return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
 
     # -- one record; the most frequent calls pass a coroutine on, because each further one costs CPU time

@@ -13,9 +13,11 @@ from __future__ import annotations
 
 import copy
 import sys
+from contextlib import suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.channels import Statement, WaitingRows
+from ycsbpy._native.channels import Rows, Statement, WaitingRows
 from ycsbpy.databases.sql.plain_inserts import PlainInsert, parts_of_insert
 from ycsbpy.databases.sql.sessions import SqlTransaction
 from ycsbpy.databases.sql.statements.insert_targets import find_in_mysql, find_in_postgres
@@ -26,13 +28,13 @@ from ycsbpy.drivers.sessions import StatementError
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Sequence
 
-    from ycsbpy._native.channels import Rows, SqlStatement
+    from ycsbpy._native.channels import SqlStatement
     from ycsbpy.databases.sql.sessions import SqlSession
 
 __all__ = ["BlockTransaction"]
 
-_MOST_BYTES = 1 << 20
-"""That wait to be sent. It is well below each server's limit for a statement."""
+_MOST_BYTES = 4 << 20
+"""That wait to be sent. This limits the memory of a client, and that of the server's parser."""
 _NUMBER_BYTES = 8
 
 
@@ -41,9 +43,9 @@ class BlockTransaction(SqlTransaction):
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
-        self._waiting_rows = WaitingRows(self.sessions.merged, self._add_slowly, _MOST_BYTES)
+        self._waiting_rows = WaitingRows(self.sessions.merged, _MOST_BYTES)
         self.end_record = self._waiting_rows.end_record
-        vars(self)["sql"] = self._waiting_rows.sql  # so that a usual row needs no Python
+        self.try_merge = self._waiting_rows.try_add  # db.sql calls this first, so that a usual row needs no Python
         self._sent: dict[SqlStatement, PlainInsert] = {}
         self._last_sent: Awaitable[Rows] | None = None
 
@@ -54,6 +56,8 @@ class BlockTransaction(SqlTransaction):
         last_sent, self._last_sent = self._last_sent, None
         if last_sent is not None:
             await last_sent
+        if self._last_sent is None:
+            self._sent.clear()  # the statements contain their rows
 
     def name_caller(self, error: BaseException) -> None:
         """If an insert that had waited has caused this error, add the user's line to the error."""
@@ -63,12 +67,18 @@ class BlockTransaction(SqlTransaction):
 
     def release(self) -> None:
         """No more rows can wait. Those of a failed block are freed now, and not by the garbage collector."""
-        vars(self).pop("sql", None)
-        self._waiting_rows.take_batches()
+        self._waiting_rows.close()
         super().release()
 
-    def _add_slowly(self, text: str, values: Sequence[object]) -> Awaitable[Rows]:
-        """``sql`` for another statement, a new text, a rare value, or a row after which the batches are full."""
+    @staticmethod
+    def merged_result(size: int = 0) -> Rows:
+        """The result of a plain insert with that many bytes."""
+        rows = Rows()
+        rows.changed, rows._bytes_written = 1, size  # noqa: SLF001  hidden from users
+        return rows
+
+    def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
+        """For another statement, a new text, a rare value, or a row after which the batches are full."""
         sessions = self.sessions
         insert = sessions.merged.get(text)
         if insert is None and isinstance(text, str) and (parts := parts_of_insert(text)) is not None:
@@ -77,18 +87,12 @@ class BlockTransaction(SqlTransaction):
             caller = frame.f_code.co_filename, frame.f_lineno
             insert = PlainInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
             sessions.merged[text] = insert
-            return self._add(insert, values, is_new=True)
-        if insert is None or insert.marks != len(values):
+        if insert is None or self.has_ended or insert.marks != len(values):
             self._send_all()
             return super().sql(text, values)
-        return self._add(insert, values, is_new=False)
-
-    def _add(self, insert: PlainInsert, values: Sequence[object], *, is_new: bool) -> Awaitable[Rows]:
-        if insert.marks != len(values):
-            return super().submit(insert.statement_for(1), values)  # raises the usual error
         size = sum(map(self._size_of, values))
-        answer = self._waiting_rows.add(insert, tuple(map(_snapshot, values)), size)
-        return self._answer(answer, insert if is_new else None)
+        self._waiting_rows.add(insert, tuple(map(_snapshot, values)), size)
+        return self._answer(self.merged_result(size), insert, values)
 
     def _size_of(self, value: object) -> int:
         """Raises ``TypeError`` for a value that cannot be sent."""
@@ -96,13 +100,9 @@ class BlockTransaction(SqlTransaction):
         data = plain.text if isinstance(plain, Written) else plain
         return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
 
-    async def _answer(self, answer: Rows, new_insert: PlainInsert | None) -> Rows:
-        if new_insert is not None:
-            table, targets = new_insert.parts.table, self.sessions.insert_targets
-            if table not in targets:
-                find = find_in_mysql if self.sessions.dialect.syntax.is_mysql else find_in_postgres
-                targets[table] = await find(self._query, table)
-            new_insert.learn(targets[table])
+    async def _answer(self, answer: Rows, insert: PlainInsert, values: Sequence[object]) -> Rows:
+        if not insert.knows_table:
+            await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:
             of_record = self._waiting_rows.of_record
             last_of_record = of_record[-1:]
@@ -111,6 +111,18 @@ class BlockTransaction(SqlTransaction):
             of_record[:0] = last_of_record
         return answer
 
+    async def _look_up_table(self, insert: PlainInsert, values: Sequence[object]) -> None:
+        """Ask the server what merging needs to know. A client does not wait for another client's lookup."""
+        table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single.shapes
+        if table not in targets:
+            find = find_in_mysql if self.sessions.dialect.syntax.is_mysql else find_in_postgres
+            targets[table] = await find(self._query, table)
+        if shapes is not None and any(value is None or isinstance(value, datetime) for value in values):
+            lookup = shapes.ask_about_columns()  # the literal of a time with a zone depends on its column
+            with suppress(StopIteration):
+                lookup.send(await self._query(next(lookup).text.decode()))
+        insert.learn(targets[table])
+
     def _query(self, text: str, *values: object) -> Awaitable[Rows]:
         """A query of ycsbpy's own, which results do not count."""
         return self.submit(Preparation(self.sessions.dialect.syntax, Statement()).statement(text), values)
@@ -118,7 +130,7 @@ class BlockTransaction(SqlTransaction):
     def _send_all(self) -> None:
         self._send_batches()
         for insert, values in self._waiting_rows.of_record:
-            self._send(insert, insert.statement_for(1), values)
+            self._send(insert, insert.single, values)
         self._waiting_rows.of_record.clear()
 
     def _send_batches(self) -> None:

@@ -33,10 +33,7 @@ class SqlPath(ServerPath):
         return RecordForm(fields=self._driver.statements.fields, text_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
-        """Each thread has the same number of connections to each server."""
-        if len(self._dialect.addresses) == 1:
-            return {0: clients}
-        return {0: threads * self._dialect.connections_for(-(-clients // threads))}
+        return {0: self._dialect.connections_for(clients)}
 
     async def prepare(self) -> None:
         await self._driver.release_connections()

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.native_path import ServerPath
 from ycsbpy.databases.sql.statements.parsing import parse
+from ycsbpy.drivers.access import CONFLICTS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.sessions import MOST_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
@@ -29,8 +31,8 @@ if TYPE_CHECKING:
 
 __all__ = ["StatementPath"]
 
-_SAMPLED_OPERATIONS = 4000
-"""Enough to meet the statement of each of 200 tables. Any other statement is prepared at its first use."""
+_DRAWS_PER_STATEMENT = 20
+"""Enough to meet the statement of each table. Any other statement is prepared at its first use."""
 
 
 class StatementPath(ServerPath):
@@ -43,8 +45,9 @@ class StatementPath(ServerPath):
         self.codec = f"{records.codec} statements"
         self.place, self.seconds = records.place, records.seconds
         self.connect_seconds, self.renewals = records.connect_seconds, records.renewals
-        sample = (str(work.draw(Phase.RUN, number)[0]) for number in range(_SAMPLED_OPERATIONS))
-        self._names = {text: name_of(text) for text in dict.fromkeys(sample)}
+        self._names = {text: name_of(text) for text in _find_statements(work)}
+        self._effect = parse(next(iter(self._names)), syntax).effect
+        self._connected: set[int] = set()
         self._failure_without_rows = work.failure_without_rows or Result(Outcome.OK)
         self._mistakes = {self._failure_without_rows.error}
         self._logged_evictions = 0
@@ -56,10 +59,15 @@ class StatementPath(ServerPath):
         return self._records.pool_sizes(clients, threads)
 
     async def prepare(self) -> None:
+        self._channels.check_cache_size(len(self._names))
         await self._records.prepare()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        return await self._records.log_in(wire, pool, number)
+        """A connection that replaces a lost one prepares each statement at its first use, because a client waits."""
+        login = await self._records.log_in(wire, pool, number)
+        prepares_ahead = number not in self._connected and self._channels.most_prepared() > 0
+        self._connected.add(number)
+        return *login, prepares_ahead
 
     def phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
@@ -70,13 +78,18 @@ class StatementPath(ServerPath):
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
         if topic == "settings":
             failure = self._failure_without_rows
-            return self._channels.most_prepared(), MOST_RESULT_BYTES, failure.error, failure.detail
+            retry_limits = self._work.max_retries, round(self.seconds * NS_PER_SECOND)
+            return self._channels.most_prepared(), MOST_RESULT_BYTES, failure.error, failure.detail, *retry_limits
+        if topic == "conflicts":
+            return list(CONFLICTS)
+        if topic == "max_backoffs_ns":
+            return [ms * 1_000_000 for ms in MAX_BACKOFFS_MS]
         if topic == "to_prepare":
             return list(self._names)
         return (parse(words[0].decode(), self._syntax).text,)
 
     def meaning(self, code: str, message: str) -> Result | None:
-        error = self._channels.error_of(code, message, is_reversible=False)
+        error = self._channels.error_of(code, message, self._effect, is_reversible=False)
         if error is None:
             return None
         if not error.is_mistake:
@@ -105,6 +118,8 @@ class StatementPath(ServerPath):
             keys_absent=total("empty_queries"),
             bytes_read=total("bytes_read"),
             bytes_written=total("bytes_written"),
+            repeated_transactions=total("retries"),
+            paused_ns=total("backoff_ns"),
             events={name: each * without_rows for name, each in self._work.events_without_rows.items() if without_rows},
             statements=added([self._by_name(counts) for counts in counted if counts["sent"]]),
         )
@@ -114,3 +129,13 @@ class StatementPath(ServerPath):
         text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
         name = self._names.get(text) or name_of(text)
         return {name: StatementCounts(counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._work.place,))}
+
+
+def _find_statements(work: SingleStatements) -> list[str]:
+    """Draw operations until no new statement is to be expected."""
+    texts: dict[str, None] = {}
+    number = 0
+    while number <= _DRAWS_PER_STATEMENT * len(texts):
+        texts[str(work.draw(Phase.RUN, number)[0])] = None
+        number += 1
+    return list(texts)

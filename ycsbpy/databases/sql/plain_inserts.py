@@ -3,7 +3,8 @@
 A plain ``INSERT`` has one row and nothing after it. The row has marks, constants, and calls of functions that read
 nothing of earlier statements. So its answer is known beforehand: it changes one row, or the transaction fails.
 
-PostgreSQL gets many rows as a ``COPY``, which takes a third of its time, if that stores exactly the same.
+MySQL gets many rows as one text with literals. PostgreSQL gets them as a ``COPY``, which takes a third of its time, if
+that stores exactly the same, and otherwise as an unnamed statement. So no server keeps large prepared statements.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
-from ycsbpy._native.channels import Insert, SqlStatement, copy_data
+from ycsbpy._native.channels import Insert, SqlStatement, copy_data, insert_text
 from ycsbpy.databases.sql.statements.parsing import Effect
 from ycsbpy.databases.sql.statements.preparation import Preparation
 from ycsbpy.databases.sql.statements.values import json_text
@@ -53,9 +54,8 @@ _FIELD = re.compile(
               | (?P<now>now\(\)|current_timestamp) ) \s* [,)]""",
     re.IGNORECASE | re.VERBOSE,
 )
-_MOST_ROWS = 256
-_MOST_VALUES = 4096
-"""In one statement. The server keeps about a kilobyte for each value of a prepared statement."""
+_PACKET_OVERHEAD = 16
+"""The part of ``max_allowed_packet`` that is left for the header and the command."""
 _FEWEST_ROWS_TO_COPY = 8
 
 
@@ -102,13 +102,14 @@ class PlainInsert(Insert):
         """``caller`` is the file and the line that has first used the text."""
         self.parts, self.caller = parts, caller
         self.marks, self.row_bytes = len(set(_MARK.findall(parts.row))), len(parts.row)
-        self._syntax, self._counts = dialect.syntax, counts
-        self._most_rows = max(1, min(_MOST_ROWS, min(_MOST_VALUES, dialect.most_parameters) // max(1, self.marks)))
-        self._statements: dict[int, SqlStatement] = {}
+        self._dialect, self._counts = dialect, counts
+        self.single = Preparation(dialect.syntax, counts, only_stores=True).statement(parts.head + parts.row)
+        """The prepared statement for one row."""
         self._copy: tuple[SqlStatement, list[tuple[int, object, Writers]]] | None = None
 
     def learn(self, target: Target | None) -> None:
         """Until this is called, or without a target, its rows overtake no others and are not copied."""
+        self.knows_table = True
         if target is None:
             return
         self.table, self.follows = target.table, target.parents | {target.table}
@@ -116,41 +117,57 @@ class PlainInsert(Insert):
         fields = _fields_to_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
-            statement = SqlStatement(
-                text=f"COPY {self.parts.table} ({names}) FROM STDIN".encode(),
-                id=0,
-                effect=Effect.WRITES,
-                order=[0],
-                returns_changed=False,
-                plain_value=self._syntax.plain_value,
-                counts=self._counts,
-            )
+            statement = self._statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
             self._copy = statement, [(field.mark, field.constant, field.writers) for field in fields]
 
     def calls_for(self, batch: Batch) -> Iterator[Call]:
-        """The statements for these rows. Their numbers of rows are powers of two, so that few are prepared."""
+        """The statements for these rows. There are several only if one would exceed the server's limit."""
         if self._copy is not None and batch.rows >= _FEWEST_ROWS_TO_COPY:
             statement, fields = self._copy
             if (data := copy_data(batch, fields)) is not None:
                 yield statement, (data,)
                 return
+        merge = self._with_literals if self._dialect.syntax.is_mysql else self._with_parameters
         sent = 0
         while sent < batch.rows:
-            rows = 1 << (min(self._most_rows, batch.rows - sent).bit_length() - 1)
-            yield self.statement_for(rows), batch.values[sent * self.marks : (sent + rows) * self.marks]
+            merged = merge(batch, sent) if batch.rows - sent > 1 else None
+            call, rows = merged or ((self.single, self._values(batch, sent, 1)), 1)
+            yield call
             sent += rows
 
-    def statement_for(self, rows: int) -> SqlStatement:
-        if rows not in self._statements:
-            text = self.parts.head + ",".join(map(self._renumbered_row, range(rows)))
-            single = self.statement_for(1) if rows > 1 else None
-            self._statements[rows] = Preparation(self._syntax, self._counts, only_stores=True).insert(
-                text, rows, single
-            )
-        return self._statements[rows]
+    def _with_literals(self, batch: Batch, first: int) -> tuple[Call, int] | None:
+        """MySQL's statement for the next rows, and their number; ``None`` if the first row must be sent alone."""
+        max_bytes = self._dialect.statement_bytes - _PACKET_OVERHEAD
+        text, rows = insert_text(batch, first, self.single, self.parts.head.encode(), max_bytes)
+        return ((self._statement(text, id=0, order=()), ()), rows) if rows else None
 
-    def _renumbered_row(self, number: int) -> str:
-        return _MARK.sub(lambda mark: f"${int(mark[1]) + number * self.marks}", self.parts.row)
+    def _with_parameters(self, batch: Batch, first: int) -> tuple[Call, int]:
+        """PostgreSQL's statement for the next rows, and their number. Each row has the types of ``single``."""
+        marks = self.marks
+        rows = max(1, min(batch.rows - first, self._dialect.most_parameters // max(1, marks)))
+        statement = self._statement(
+            self.parts.head.encode() + _numbered_rows(self.parts.row, marks, rows),
+            id=1,
+            is_uncached=True,
+            order=range(rows * marks),
+            types=self.single.types,
+            origins=[*range(marks)] * rows,
+        )
+        return (statement, self._values(batch, first, rows)), rows
+
+    def _values(self, batch: Batch, first: int, rows: int) -> Sequence[object]:
+        return batch.values[first * self.marks : (first + rows) * self.marks]
+
+    def _statement(self, text: bytes, **options: Any) -> SqlStatement:
+        options |= {"plain_value": self._dialect.syntax.plain_value, "counts": self._counts}
+        return SqlStatement(text=text, effect=Effect.WRITES, returns_changed=False, **options)
+
+
+@lru_cache(maxsize=16)
+def _numbered_rows(row: str, marks: int, count: int) -> bytes:
+    """Repeat a row with new placeholders: ``($1, $2),($3, $4)``."""
+    template = _MARK.sub(r"${\1}", row.replace("{", "{{").replace("}", "}}"))
+    return ",".join(template.format(*range(each * marks, (each + 1) * marks + 1)) for each in range(count)).encode()
 
 
 def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequence[TargetColumn]:

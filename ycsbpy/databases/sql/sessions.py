@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from ycsbpy._native.channels import SqlSender, SqlStatement, Statement, TransactionSender
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.sql.statements.parsing import Effect, parse
+from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS, check_character_sets, check_quotes
+from ycsbpy.databases.sql.statements.parsing import MAX_TEXTS, Effect, parse
 from ycsbpy.databases.sql.statements.preparation import Preparation
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
@@ -45,7 +46,6 @@ if TYPE_CHECKING:
 
 __all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 
-_MOST_TEXTS = 2000
 _MIXED = "a transaction can use either the key-value API or db.sql; write two transactions"
 _SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK = 1196
@@ -146,6 +146,14 @@ class SqlSessions(Sessions):
             self.pool.close()
         await self.pool.fill(self.dialect.connections_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
+        if self._sends_literals:
+            with self.counted_as(0)._idle_sessions() as sessions, suppress(StatementError):
+                for session in sessions[:1]:
+                    check_character_sets(*(await session.sql(CHARACTER_SETS))[0])
+
+    @property
+    def _sends_literals(self) -> bool:
+        return self.dialect.syntax.is_mysql and not self.dialect.names_statements
 
     async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:
         with self._idle_sessions() as sessions:
@@ -153,7 +161,10 @@ class SqlSessions(Sessions):
             if not channels:
                 return
             preparation = Preparation(self.dialect.syntax, Statement(), self.parameter_types)
-            examples = [(preparation.statement(text), values) for text, values in await find_examples()]
+            found = await find_examples()
+            shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
+            self._channels.check_cache_size(len(shapes))
+            examples = [(preparation.statement(text), values) for text, values in found]
 
             async def prepare_on(channel: SqlChannel) -> None:
                 with suppress(StatementError):
@@ -188,10 +199,12 @@ class SqlSessions(Sessions):
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
             raise UsageError(CANNOT_WRITE)
-        if len(self.known) >= _MOST_TEXTS:
+        if self._sends_literals and parsed.order:
+            check_quotes(text)
+        if len(self.known) >= MAX_TEXTS:
             self.known.clear()
             self.merged.clear()
-        if len(self.parameter_types) >= _MOST_TEXTS:
+        if len(self.parameter_types) >= MAX_TEXTS:
             self.parameter_types.clear()
         counts = self.statements.counts_of(counted_as or text)
         if not is_on_keys:

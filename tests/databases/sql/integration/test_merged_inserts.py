@@ -9,6 +9,7 @@ from mysql_family import MySQL
 from scenariokit import answer_of, load
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
+from slow_proxy import Proxy
 
 import ycsbpy
 
@@ -16,7 +17,7 @@ on_both = on(MariaDB, PostgreSQL)
 MOMENT = dt.datetime(2024, 2, 29, 12, tzinfo=dt.timezone(dt.timedelta(hours=5)))
 
 
-def loaded(server, tables, record, *, records, more=()):
+def loaded(server, tables, record, *, records, more=(), **properties):
     """Load one block into tables with these columns. Returns how many statements each text of the user has needed."""
     scenario = ycsbpy.Scenario(next(iter(tables)), recordcount=records, tables=list(tables))
 
@@ -26,7 +27,7 @@ def loaded(server, tables, record, *, records, more=()):
             await db.sql(statement)
 
     scenario.load(record)
-    statements = load(server, scenario, **{"batch.size": records}).calls["record"].statements
+    statements = load(server, scenario, **{"batch.size": records}, **properties).calls["record"].statements
     return {text: each.count for text, each in statements.items() if any(f"INTO {name} " in text for name in tables)}
 
 
@@ -125,12 +126,12 @@ COPIED = [
 @on(PostgreSQL)
 @pytest.mark.sanitized
 @pytest.mark.parametrize(
-    ("cases", "statements"),
-    [(COPIED, 1), ([("int", 2.5)], 2), ([("int", True)], 2), ([("int[]", [1])], 2), ([("numeric", 2**70)], 2)],
+    "cases",
+    [COPIED, [("int", 2.5)], [("int", True)], [("int[]", [1])], [("numeric", 2**70)]],
     ids=["copied", "rounded", "boolean", "array", "huge"],
 )
-def test_many_rows_store_what_a_single_insert_stores(server, table, cases, statements):
-    """Nine rows are one COPY, or else two inserts."""
+def test_many_rows_store_what_a_single_insert_stores(server, table, cases):
+    """Nine rows are one COPY, or else one INSERT."""
     columns = ", ".join(f"c{number} {kind}" for number, (kind, _) in enumerate(cases))
     marks = ", ".join(f"${number + 1}" for number in range(len(cases)))
     insert, values = f"INSERT INTO {table} VALUES (007, 'a,b', NULL, 1.50, {marks})", [value for _, value in cases]
@@ -139,7 +140,9 @@ def test_many_rows_store_what_a_single_insert_stores(server, table, cases, state
         await db.sql(insert, *values)
 
     tables = {table: f'a text, "B b" text, n int DEFAULT 1, d numeric, {columns}, rest int DEFAULT 3'}
-    assert sum(loaded(server, tables, record, records=9).values()) == statements
+    with Proxy(server.port) as proxy:
+        assert sum(loaded(server, tables, record, records=9, **server.properties_at(proxy.port)).values()) == 1
+    assert any(b"FROM STDIN" in sent for sent in proxy.requests.values()) == (cases is COPIED)
     answer_of(server, lambda db: db.sql(insert, *values))
     assert rows(server, f"SELECT COUNT(*), COUNT(DISTINCT t::text) FROM {table} t") == [(10, 1)]
 
@@ -153,7 +156,7 @@ def test_nulls_and_numbers_of_all_sizes_need_no_further_prepared_statements(serv
 
     async def record(db, draw):
         values = (draw.choice([None, 1, 2**40]), draw.choice([None, 1, 0.5]), draw.choice([None, MOMENT]))
-        if draw.number % 257:  # 256 rows are one statement
+        if draw.number % 257:
             await db.sql(f"INSERT INTO {table} VALUES ($1, $2, $3, abs(0))", *values)
         else:
             prepared.append(await db.sql(question))
@@ -182,3 +185,14 @@ def test_a_value_that_changes_while_its_row_waits_is_stored_as_it_was(server, ta
 
     loaded(server, {table: "document text"}, record, records=2)
     assert rows(server, f"SELECT * FROM {table} ORDER BY 1") == [('{"n": 0}',), ('{"n": 1}',)]
+
+
+@on_both
+@pytest.mark.sanitized
+def test_a_batch_is_one_statement_unless_it_has_too_many_parameters(server, table):
+    async def record(db, draw):
+        await db.sql(f"INSERT INTO {table} VALUES ($2, abs($1), $3, $4, '{{}}')", -draw.number, draw.number, None, "a")
+
+    statements = loaded(server, {table: "a int, b int, c int, d text, e text"}, record, records=9000)
+    assert sum(statements.values()) == (2 if server.database == "pg" else 1)
+    assert rows(server, f"SELECT COUNT(DISTINCT a) FROM {table} WHERE a = b AND e = '{{}}'") == [(9000,)]

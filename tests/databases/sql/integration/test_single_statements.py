@@ -81,7 +81,9 @@ def test_both_paths_send_and_report_the_same(server, model, test):
     results = []
     for engine in ("auto", "python"):
         load_with_holes(server, model)
-        summary, _, executed = run_and_listen(server, model, test=test, engine=engine, seed=7, operationcount=40)
+        summary, _, executed = run_and_listen(
+            server, model, test=test, engine=engine, seed=7, valueseed=0, operationcount=40
+        )
         assert (summary.engine, len(executed)) == (engine.replace("auto", "native"), 40)
         results.append((executed, without_times(summary)))
     assert results[0] == results[1]

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "COMPARISONS",
+    "MAX_TEXTS",
     "MOST_VALUES",
     "MYSQL",
     "POSTGRES",
@@ -99,6 +100,10 @@ _EFFECTS = {
 _INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
 """How the statements begin with which TiDB and MySQL verify a table. They only read, and not all can be prepared."""
 MOST_VALUES = 65_535
+MAX_TEXTS = 25_000
+"""The size of the client's caches of statements. It is enough for ``oltp`` with all its tables."""
+_MYSQL_PLACEHOLDER = "\0"
+"""``kPlaceholder`` in ``ext/servers/mysql/literals.hpp``."""
 _MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _SIGN = re.compile(r"[<>=!]+|\S")
 COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
@@ -108,7 +113,7 @@ _FARTHEST_OPENING = 200
 _ids = itertools.count(1)
 
 
-@lru_cache(maxsize=2000)
+@lru_cache(maxsize=MAX_TEXTS)
 def parse(text: str, syntax: Syntax) -> Parsed:
     """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
     refuse_unsupported(text, syntax)
@@ -121,7 +126,7 @@ def parse(text: str, syntax: Syntax) -> Parsed:
         raise UsageError(f"db.sql: number the placeholders from $1 without a gap, up to ${MOST_VALUES}")
     if syntax.is_mysql:
         starts, ends = [0, *(mark.end() for mark in marks)], [*(mark.start() for mark in marks), len(text)]
-        text = "?".join(text[start:end] for start, end in zip(starts, ends, strict=True))
+        text = _MYSQL_PLACEHOLDER.join(text[start:end] for start, end in zip(starts, ends, strict=True))
     else:
         order = sorted(set(order))
     may_be_plain = effect in (Effect.STEERS, Effect.COMMITS) or words[:2] in _INSPECTIONS

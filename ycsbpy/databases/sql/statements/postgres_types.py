@@ -28,7 +28,7 @@ __all__ = ["MarkTypes", "Question"]
 # PostgreSQL's numbers for types
 _INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
 _FLOAT4, _FLOAT8, _DATE, _TIME, _TIMESTAMP, _TIMESTAMPTZ, _INTERVAL = 700, 701, 1082, 1083, 1114, 1184, 1186
-_VARCHAR, _NUMERIC, _UUID, _JSONB = 1043, 1700, 2950, 3802
+_CHAR, _VARCHAR, _NUMERIC, _UUID, _JSONB = 1042, 1043, 1700, 2950, 3802
 _TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY, _INT8_ARRAY, _FLOAT8_ARRAY = 1009, 1014, 1015, 1016, 1022
 _INTEGERS = (_INT2, _INT4, _INT8)
 _NUMBERS = (*_INTEGERS, _FLOAT4, _FLOAT8, _NUMERIC)
@@ -162,7 +162,11 @@ class _Choice:
         best = yield from self._changed(best, better, keeps_columns=True)
         if self._statement.are_stored:  # so that a text has the type of the numbers in its column
             return best.marks
-        return [best.marks[mark] if kind in _WRITTEN_BY_TYPE else best.given[mark] for mark, kind in kinds.items()]
+        types = [best.marks[mark] if kind in _WRITTEN_BY_TYPE else best.given[mark] for mark, kind in kinds.items()]
+        for mark in self._statement.compared:
+            if kinds[mark] >= Kind.LIST and types[mark] in (_TEXT, _CHAR):
+                types[mark] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
+        return types
 
     def _first_accepted(self) -> Asking[_Description | None]:
         """As many of the first choices as the server accepts."""

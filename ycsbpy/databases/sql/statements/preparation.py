@@ -52,13 +52,7 @@ class Preparation:
         self._syntax, self._counts, self._only_stores = syntax, counts, only_stores
 
     def statement(self, text: str) -> SqlStatement:
-        return self._make(text, self._types(text), (), self._shapes(text, rows=1))
-
-    def insert(self, text: str, rows: int, single: SqlStatement | None) -> SqlStatement:
-        """An insert of plain ``rows``. Its marks have the types of the insert of a ``single`` row."""
-        types = self._types(text) if single is None else single.types
-        origins = [] if types is None else [*range(types.marks)] * rows
-        return self._make(text, types, origins, self._shapes(text, rows=rows) if self._syntax.is_mysql else None)
+        return self._make(text, self._types(text), (), self._shapes(text))
 
     def _reshaped(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
         return self._make(text, self._types(text) if short is None else short.types, origins, None)
@@ -72,7 +66,6 @@ class Preparation:
             types=types,
             origins=origins or parsed.order,
             shapes=shapes,
-            only_stores=self._only_stores,
         )
 
     def _types(self, text: str) -> MarkTypes | None:
@@ -87,8 +80,8 @@ class Preparation:
         self._known_types[text] = types
         return types
 
-    def _shapes(self, text: str, *, rows: int) -> Shapes | None:
+    def _shapes(self, text: str) -> Shapes | None:
         marks = find_marks(text, self._syntax) if parse(text, self._syntax).order else []
         if not any(self._syntax.is_mysql or mark.width for mark in marks):
             return None
-        return Shapes(text, marks, self._syntax, self._reshaped, rows=rows)
+        return Shapes(text, marks, self._syntax, self._reshaped)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.statements.mysql_zones import find_marks_in_utc
 from ycsbpy.databases.sql.statements.parsing import MOST_VALUES, Place
-from ycsbpy.databases.sql.statements.values import MICROSECOND
+from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS, MICROSECOND
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Sequence
@@ -33,6 +33,7 @@ __all__ = ["Shapes"]
 _PLAIN, _MOMENT, _INTERVAL = "{}", "CONVERT_TZ({}, '+00:00', @@session.time_zone)", "INTERVAL {} MICROSECOND"
 """The forms in which a mark is written."""
 _NOT = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
+_CONDITION = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
 _LONGEST_EXACT_LIST = 16
 _MOST_SHAPES = 256
 
@@ -56,10 +57,12 @@ class Shapes:
     ``short``, then ``origins`` names for each of its marks the one with the same type in ``short``.
     """
 
-    def __init__(self, text: str, marks: Sequence[Mark], syntax: Syntax, make: MakeStatement, *, rows: int) -> None:
-        """``rows`` is above 1 for merged inserts."""
-        self._text, self._marks, self._is_mysql, self._make, self._rows = text, marks, syntax.is_mysql, make, rows
+    def __init__(self, text: str, marks: Sequence[Mark], syntax: Syntax, make: MakeStatement) -> None:
+        self._text, self._marks, self._is_mysql, self._make = text, marks, syntax.is_mysql, make
         self._widths = {mark.value: mark.width for mark in marks if mark.width}
+        conditions = [range(*found.span()) for found in _CONDITION.finditer(text)]
+        compared = (mark for mark in marks if mark.place is Place.COMPARED)
+        self._in_conditions = [mark.value for mark in compared if any(mark.start in each for each in conditions)]
         self._known: dict[tuple[Shape, ...], _Shaped] = {}
         self._marks_in_utc: set[int] | None = None
         self.must_ask = False
@@ -72,6 +75,8 @@ class Shapes:
 
     def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
         """The statement and its values, or ``None`` if the statement stays as it is. Raises ``TypeError``."""
+        if self._is_mysql and self._has_misplaced_list(values):
+            raise TypeError(f"MySQL would get a value as JSON; {ADVICE_ON_LISTS}; for JSON, pass json.dumps(value)")
         lists = {
             number: _items(values[number], width)
             for number, width in self._widths.items()
@@ -80,8 +85,6 @@ class Shapes:
         shapes: list[Shape] = [*self._forms(values)]
         if not lists and shapes.count(_PLAIN) == len(shapes):
             return None
-        if self._rows > 1:
-            _shape_nulls_like_their_columns(shapes, values, len(values) // self._rows)
         for number, items in lists.items():
             shapes[number] = tuple(self._forms(items))
         shaped = self._shaped(tuple(shapes))
@@ -92,6 +95,12 @@ class Shapes:
             else:
                 new_values.append(values[number] if use is _Use.WHOLE else values[number] // MICROSECOND)
         return shaped.statement, tuple(new_values)
+
+    def _has_misplaced_list(self, values: Sequence[Any]) -> bool:
+        """Whether a condition compares with a list, or the only value is in a tuple, as DB-API wants it."""
+        if len(values) == 1 and isinstance(values[0], tuple) and len(values[0]) == 1 and not self._widths:
+            return "json" not in self._text.lower()
+        return any(isinstance(values[number], list | tuple) for number in self._in_conditions)
 
     def _forms(self, values: Sequence[object]) -> list[str]:
         if not self._is_mysql:
@@ -198,12 +207,3 @@ def _items(items: Sequence[Any], width: int) -> Sequence[object]:
     if not all(isinstance(item, list | tuple) and len(item) == width for item in items):
         raise TypeError(f"IN compares {width} columns here, so each item of its list must be a tuple of {width} values")
     return [value for item in items for value in item]
-
-
-def _shape_nulls_like_their_columns(shapes: list[Shape], values: Sequence[object], columns: int) -> None:
-    """Otherwise each pattern of NULLs in the rows would need its own prepared statement."""
-    for column in range(columns):
-        if _MOMENT in shapes[column::columns]:
-            for number in range(column, len(values), columns):
-                if values[number] is None:
-                    shapes[number] = _MOMENT

@@ -14,8 +14,18 @@ from uuid import UUID
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["MICROSECOND", "Kind", "Written", "array_text", "json_text", "mysql_value", "postgres_value"]
+__all__ = [
+    "ADVICE_ON_LISTS",
+    "MICROSECOND",
+    "Kind",
+    "Written",
+    "array_text",
+    "json_text",
+    "mysql_value",
+    "postgres_value",
+]
 
+ADVICE_ON_LISTS = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
 MICROSECOND = dt.timedelta(microseconds=1)
 
 

@@ -1,0 +1,101 @@
+// Writes the values of a statement into its text, for a load's batches and for `mysql.prepare=never`.
+//
+// A literal must mean the same in every session, so none depends on a backslash escape. NO_BACKSLASH_ESCAPES turns
+// escapes off, and in GBK or Shift JIS a backslash can be the second byte of a character. A quote never is.
+#pragma once
+
+#include <cmath>
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "servers/sql/number_text.hpp"
+#include "servers/sql/own_statements.hpp"
+
+namespace ycsbpy::mysql {
+
+/// Stands for a parameter in the text of a statement. Unlike `?`, it cannot be part of a string or a comment.
+inline constexpr char kPlaceholder = '\0';
+
+inline void write_quoted(servers::Output& out, std::string_view text) {
+    out.byte('\'');
+    for (std::size_t quote; (quote = text.find('\'')) != text.npos; text.remove_prefix(quote + 1)) {
+        out.bytes(text.substr(0, quote));
+        out.bytes("''");
+    }
+    out.bytes(text);
+    out.byte('\'');
+}
+
+/// A string with backslashes is joined from the parts between them. LEFT('\\',1) is one backslash with and without
+/// escapes, and SPACE(0) is empty even with EMPTY_STRING_IS_NULL. A hexadecimal string would have another collation.
+inline void write_string(servers::Output& out, std::string_view text) {
+    if (text.find('\\') == text.npos) {
+        return write_quoted(out, text);
+    }
+    out.bytes(R"(CONCAT_WS(LEFT('\\',1))");
+    for (std::size_t start = 0; start <= text.size();) {
+        const std::string_view part = text.substr(start, text.find('\\', start) - start);
+        out.byte(',');
+        part.empty() ? out.bytes("SPACE(0)") : write_quoted(out, part);
+        start += part.size() + 1;
+    }
+    out.byte(')');
+}
+
+inline void write_binary(servers::Output& out, std::string_view data) {
+    static constexpr char kDigits[] = "0123456789ABCDEF";
+    out.bytes("_binary X'");
+    char* digit = out.room(2 * data.size());
+    for (const char byte : data) {
+        *digit++ = kDigits[byte >> 4 & 15];
+        *digit++ = kDigits[byte & 15];
+    }
+    out.byte('\'');
+}
+
+/// Returns false for NaN and infinity, which have no literal.
+[[nodiscard]] inline bool write_literal(servers::Output& out, const sql::Parameter& value) {
+    char digits[32];
+    switch (value.type) {
+        case sql::Type::null:
+            out.bytes("NULL");
+            return true;
+        case sql::Type::boolean:
+        case sql::Type::integer:
+            out.bytes(sql::number_text(value.integer, digits));
+            return true;
+        case sql::Type::real: {
+            const std::string_view number = sql::number_text(value.real, digits);
+            out.bytes(number);
+            out.bytes(number.find('e') == number.npos ? "e0" : "");  // without an exponent, it would be a decimal
+            return std::isfinite(value.real);
+        }
+        case sql::Type::decimal:
+            out.bytes(value.data);
+            return value.data.find_first_not_of("-.0123456789") == value.data.npos;
+        case sql::Type::bytes:
+            write_binary(out, value.data);
+            return true;
+        default:
+            write_string(out, value.data);
+            return true;
+    }
+}
+
+/// Append `text` with a literal for each placeholder. If this returns false, the output must not be sent.
+[[nodiscard]] inline bool write_with_literals(servers::Output& out, std::string_view text,
+                                              const std::vector<sql::Parameter>& values) {
+    for (const sql::Parameter& value : values) {
+        const std::size_t placeholder = text.find(kPlaceholder);
+        out.bytes(text.substr(0, placeholder));
+        if (placeholder == text.npos || !write_literal(out, value)) {
+            return false;
+        }
+        text.remove_prefix(placeholder + 1);
+    }
+    out.bytes(text);
+    return true;
+}
+
+}  // namespace ycsbpy::mysql
