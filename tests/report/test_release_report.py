@@ -152,6 +152,8 @@ def test_a_report_without_a_proven_change_says_what_it_could_have_found():
     assert 5 == goal < drop < larger_drop
     assert 3 < repetitions < more_repetitions
     assert figures(0.03, change=1) == []
+    paced = Point.of(report(target=RUN.throughput))
+    assert "rise in p95" in one_row(paced, paced).notes[0]
 
 
 @pytest.mark.parametrize(

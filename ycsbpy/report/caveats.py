@@ -23,7 +23,7 @@ __all__ = [
     "ClientPath",
     "Hits",
     "assumed_spread",
-    "detectable_drop",
+    "detectable_change",
     "different_hits",
     "different_paths",
     "is_limited_by_client",
@@ -31,7 +31,7 @@ __all__ = [
 ]
 
 _ENOUGH_RUNS = 3
-_SMALL_DROP = 0.05
+_SMALL_REGRESSION = 0.05
 """A typical regression between two releases of a database."""
 _MAX_ADVISED_RUNS = 30
 _MAX_HIT_DIFFERENCE = 0.02
@@ -113,20 +113,23 @@ def assumed_spread(runs: int) -> str:
     return f"with {basis} on an assumption about how much runs differ"
 
 
-def detectable_drop(changes: Iterable[Change], runs: int) -> str:
-    """Say which drop in throughput comparisons without a proven change could have found, and how many repetitions a
-    small drop needs. Each side had so many ``runs``. The text is empty if there is no such comparison."""
-    unproven = [each for each in changes if each.low <= 0 <= each.high and math.isfinite(each.detectable_factor)]
-    if not unproven:
-        return ""
-    drops = sorted(1 - 1 / each.detectable_factor for each in unproven)
-    best, worst = (f"{math.ceil(100 * drop)}%" for drop in (drops[0], drops[-1]))
-    size = best if best == worst else f"{best} to {worst}, depending on the comparison"
-    text = f"the smallest drop in throughput that these runs could detect is {size}"
-    if drops[-1] <= _SMALL_DROP:
+def detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
+    """Say which regression the comparisons without a proven change could have found, and how many repetitions a small
+    one needs. Each side had so many ``runs``. The changes are of the throughput, or of the named ``latency``."""
+    unproven = [each for each in changes if each.low <= 0 <= each.high]
+    if not (bounded := [each for each in unproven if math.isfinite(each.detectable_factor)]):
+        is_short = any(math.isinf(each.noise) for each in unproven)
+        return "these runs have too few operations to detect any change" if is_short else ""
+    sizes = sorted(each.detectable_factor - 1 if latency else 1 - 1 / each.detectable_factor for each in bounded)
+    best, worst = (f"{math.ceil(100 * size):,}%" for size in (sizes[0], sizes[-1]))
+    regression = f"rise in {latency}" if latency else "drop in throughput"
+    text = f"the smallest {regression} that these runs could detect is {best}"
+    if best != worst:
+        text += f" to {worst}, depending on the row"
+    if sizes[-1] <= _SMALL_REGRESSION:
         return text
-    needed = max(runs + 1, *(math.ceil(each.runs_to_show(1 / (1 - _SMALL_DROP) - 1)) for each in unproven))
-    text += f"; {_SMALL_DROP:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
+    needed = max(runs + 1, *(math.ceil(each.runs_to_show(_SMALL_REGRESSION)) for each in bounded))
+    text += f"; {_SMALL_REGRESSION:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
     return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 
 

@@ -16,7 +16,7 @@ from ycsbpy.report.caveats import (
     ClientPath,
     Hits,
     assumed_spread,
-    detectable_drop,
+    detectable_change,
     different_hits,
     different_paths,
     is_limited_by_client,
@@ -122,8 +122,10 @@ def compare_documents(
     old_label, new_label = _label(old), _label(new)
     repetitions = min(len(old), len(new))
     notes = [_statement_note(old, new, rows)]
-    if is_search or is_service:  # otherwise the rate is just the target
-        notes.append(detectable_drop([row.change for row in rows[:1]], repetitions))
+    if is_search or is_service:
+        notes.append(detectable_change([row.change for row in rows[:1]], repetitions))
+    else:  # the throughput is just the target
+        notes.append(detectable_change([row.change for row in overall if row.name == "p95"], repetitions, "p95"))
     notes += [*_notes(old, new, rows, conditions), assumed_spread(repetitions)]
     return Comparison(
         tuple(each.name for each in old),

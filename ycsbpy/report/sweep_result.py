@@ -26,7 +26,7 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.report.call_counts import flow_figures, flow_text
-from ycsbpy.report.caveats import assumed_spread, detectable_drop, different_paths, some_of
+from ycsbpy.report.caveats import assumed_spread, detectable_change, different_paths, some_of
 from ycsbpy.report.comparable import by_test, without_effect
 from ycsbpy.report.comparison_rows import OVERALL, change_text
 from ycsbpy.report.document import read_document
@@ -114,9 +114,7 @@ class SweepResult:
         if len(by_test([row for row in self.rows if row.figures])) == 1 and not without_effect(self.rows):
             notes += filter(None, [largest_change([_side(row) for row in self.rows], least_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
-        changes = [each.change for each in self._changes if each.change and each.is_shown and each.figure != "p95"]
-        changes = changes or [change for each in self._decisions for change in each.close_changes]
-        if deciding_figure(self.rows) == RATE and (detectable := detectable_drop(changes, min(runs, default=0))):
+        if runs and (detectable := self._detectable_change(min(runs))):
             notes.append(detectable)
         if runs and (assumed := assumed_spread(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
@@ -178,6 +176,14 @@ class SweepResult:
             parts += [table_lines(cells, numbers=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
         parts.append([line for name, flow in flows_of(self.rows) for line in wrapped(f"{name}: {flow}")])
         return "\n\n".join("\n".join(part) for part in parts if part)
+
+    def _detectable_change(self, runs: int) -> str:
+        is_paced = deciding_figure(self.rows) != RATE  # then the throughput is just the target
+        if not self._changes:
+            changes = [change for each in self._decisions for change in each.close_changes]
+            return detectable_change(changes, runs, "p99" if is_paced else "")
+        rows = [each for each in self._changes if each.is_shown and (each.figure == "p95") == is_paced]
+        return detectable_change([each.change for each in rows if each.change], runs, "p95" if is_paced else "")
 
     def _problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):

@@ -35,7 +35,7 @@ class Decision(NamedTuple):
     text: str
     notes: tuple[str, ...] = ()
     close_changes: Sequence[Change] = ()
-    """The comparisons of the throughput, if they were too close to call."""
+    """The comparisons with the leading variant, if they were too close to call."""
 
 
 def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
@@ -103,7 +103,7 @@ def _decision(
         best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
         text = f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})"
-        return Decision(None, text, close_changes=changes if by_rate else ())
+        return Decision(None, text, close_changes=changes)
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
     return Decision(first, text, tuple(_notes_on_extremes(first, rivals)))
 
