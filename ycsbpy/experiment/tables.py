@@ -54,7 +54,7 @@ class Tables:
 
     async def drop_earlier(self, config_of: Callable[[Case], Config]) -> None:
         """Drop the tables that an earlier release has loaded for these variants. No variant has their keys, because
-        keys change with the properties that a driver has."""
+        releases compute keys differently."""
         if not self._folder.has_same_variants:
             return
         for key in sorted(self._state.tables.keys() - self.users.keys()):
@@ -104,13 +104,16 @@ class Tables:
     async def _share_or_free_names(self, case: Case, config: Config) -> None:
         """If another variant has loaded tables with this variant's names into its database, share or drop them. Only
         the server can tell, because a database may have several addresses, as with a proxy."""
+        own = self._state.tables.get(self.key[case])
+        if own is not None and own.state == "ready":
+            return
         for key, table in list(self._state.tables.items()):
             other = self.users.get(key)
-            if self.key[case] in self._state.tables or other is None or not case.may_share_names(other):
+            if key == self.key[case] or other is None or not case.may_share_names(other):
                 continue
             if not await asyncio.to_thread(has_table, case, config, self._state.table_name(table)):
                 continue
-            if self.data.group[other] == self.data.group[case] and other.layout == case.layout:
+            if own is None and self.data.group[other] == self.data.group[case] and other.layout == case.layout:
                 self._say("another address of this database has the scenario's tables already, so both share them")
                 self.key |= {each: key for each in self.key if self.key[each] == self.key[case]}
             else:
