@@ -383,10 +383,10 @@ def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch)
         run(shop, workers=2)
 
 
-def test_only_the_shipped_models_need_not_opt_in(monkeypatch, tmp_path):
+def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
     monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
     (tmp_path / "economy.py").write_text(shipped_models()["economy"].read_text())
-    assert [len(run(file).load_generators) for file in ("economy", tmp_path / "economy.py")] == [2, 0]
+    assert [len(run(file).load_generators) for file in ("economy", tmp_path / "economy.py")] == [2, 2]
 
 
 @pytest.mark.parametrize(

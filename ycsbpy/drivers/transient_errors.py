@@ -11,7 +11,7 @@ TRANSIENT_FROM_START = CONFLICTS | {
     # MySQL and TiDB
     "lock_deadlock", "lock_wait_timeout", "query_interrupted", "mysql_8002", "mysql_8005", "mysql_8022", "mysql_8028",
     "pd_timeout", "region_unavailable", "resolve_lock_timeout", "schema_changed", "schema_out_of_date", "tikv_busy",
-    "tikv_timeout",
+    "tikv_timeout", "mysql_8027", "mysql_9002", "mysql_9003", "mysql_9004", "mysql_9005",
     # PostgreSQL
     "deadlock_detected", "lock_not_available", "serialization", "statement_completion_unknown",
     # Redis
@@ -27,8 +27,7 @@ TRANSIENT = TRANSIENT_FROM_START | {
     "no_connection", "not_sent", "unavailable",
     # MySQL: a read-only server, and a statement's time limit. TiDB passes on many errors of TiKV as unknown_error.
     "mysql_1792", "mysql_1836", "option_prevents_statement", "unknown_com_error", "mysql_1969", "unknown_error",
-    # ProxySQL, or TiDB behind a proxy
-    "mysql_8027", "mysql_9001", "mysql_9002", "mysql_9003", "mysql_9004", "mysql_9005",
+    "mysql_9001",  # ProxySQL has no server
     # PostgreSQL
     "query_canceled", "read_only_sqltransaction",
     # Redis
