@@ -86,6 +86,8 @@ async def run_phase(
         connections = stack.enter_context(logging_to(connection_log()))
         path = native_path_of(unwrapped(driver))
         clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks, say))
+        if connections.cache_warning is not None:
+            observer.problem(connections.cache_warning)
         engine = clients.engine
         counting = engine or await clients.serving_engine()
         collect_as_usual()
