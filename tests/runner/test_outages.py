@@ -11,6 +11,7 @@ from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.runner.phases import run_phase
@@ -92,6 +93,12 @@ def test_the_recovery_counts_from_when_the_failed_operations_began_to_wait():
     recovery = with_recovery(summary, ()).recovery
     assert recovery.rate_before == 2
     assert (recovery.first_error_ns / SECOND, recovery.back_ns / SECOND) == pytest.approx((10, 80), abs=1)
+
+
+def test_the_recovery_does_not_count_from_when_a_lost_store_was_noticed():
+    summary = through_outage("load", "timeout", 10, 90)
+    noticed = ClusterEvent(summary.started_wall_ns + 40 * SECOND, "lost", "store 1 does not respond")
+    assert with_recovery(summary, [noticed]).recovery.back_ns / SECOND == pytest.approx(80, abs=2)
 
 
 def failing(times):

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from dataclasses import dataclass, replace
-from itertools import chain, pairwise
+from itertools import chain, compress, islice, pairwise
 from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.window_index import FAILURES, WindowIndex, index_of
+from ycsbpy.measure.window_index import WindowIndex, index_of
 from ycsbpy.wording import clock, counted, seconds
 
 if TYPE_CHECKING:
@@ -103,10 +103,11 @@ def recovery_of(
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
     index = index_of(windows)
-    faults = lost[:1] if conflicts or not any(index.has_failures) else [*lost[:1], _first_failure_ns(windows, index)]
+    faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.has_failures), 1)]
     if not faults:
         return None
-    fault_ns, too_short_s = min(faults), min(_PART_OF_A_SECOND, windows[0].seconds / 2)
+    fault_ns = _start_of_fault(windows, index, min(faults))
+    too_short_s = min(_PART_OF_A_SECOND, windows[0].seconds / 2)
     first = bisect_right(index.ends_ns, fault_ns)
     rate = median([rate for rate, _ in _rates(index, range(max(0, first - _BEFORE), first), 0)] or [0.0])
     back_ns, worst = _dip(_rates(index, range(first, len(windows)), too_short_s), fault_ns, rate)
@@ -116,12 +117,14 @@ def recovery_of(
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
-def _first_failure_ns(windows: Sequence[Window], index: WindowIndex) -> int:
-    """When the fault behind the first failures began. They may have waited for a timeout while nothing succeeded."""
-    first = index.has_failures.index(True)
-    waited_ns = max(part.service.max_ns for name, part in windows[first].series.items() if name.endswith(FAILURES))
-    silent_since_ns = index.starts_ns[index.has_answers.rfind(True, 0, first) + 1]
-    return max(silent_since_ns, index.starts_ns[first] - waited_ns)
+def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: int) -> int:
+    """A fault is often noticed only at a timeout. It began when operations started to wait and none got a response."""
+    first = bisect_right(index.ends_ns, noticed_ns)
+    silent = index.has_answers.rfind(True, 0, first) + 1
+    for number in range(first, len(windows)) if silent < first else ():
+        if waits_ns := [part.service.max_ns for part in windows[number].series.values()]:
+            return min(noticed_ns, max(index.starts_ns[silent], index.starts_ns[number] - max(waits_ns)))
+    return noticed_ns
 
 
 def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
