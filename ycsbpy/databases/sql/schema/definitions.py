@@ -47,7 +47,8 @@ async def find_definitions(texts: Sequence[str], objects: Objects) -> Definition
         return Definitions()
 
     def is_named(found: DatabaseObject, action: Action) -> bool:
-        if action.name == COMPUTED and action.verb is not Verb.RENAMES_TO and found.name not in texts:
+        is_all_computed = COMPUTED in action.name and not action.name.replace(COMPUTED, "")
+        if is_all_computed and action.verb is not Verb.RENAMES_TO and found.name not in texts:
             return False
         if family_of(found.kind) != action.family or (
             found.schema and not action.schema and found.schema not in schemas
