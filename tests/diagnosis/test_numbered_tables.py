@@ -43,7 +43,7 @@ def test_a_slow_table_stays_apart_unless_it_had_one_stall(max_ns, apart):
     assert list(grouped(statements)) == ["TABLE t*", *apart]
 
 
-@pytest.mark.parametrize(("tables", "values", "kept"), [(32, 9, 288), (1, 300, 200), (5100, 1, 5000)])
+@pytest.mark.parametrize(("tables", "values", "kept"), [(32, 9, 288), (1, 300, 200), (25_100, 1, 25_000)])
 def test_the_limit_counts_a_group_once(tables, values, kept):
     tally = StatementTally()
     for table in range(tables):

@@ -12,7 +12,7 @@ from ycsbpy.databases.mongodb.databases import ADMIN, NOTES, documents_of
 from ycsbpy.databases.mongodb.layout import Layout, read_layout
 from ycsbpy.databases.mongodb.sessions import UNAUTHORIZED, reason_of
 from ycsbpy.databases.mongodb.write_concern import is_router
-from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -28,13 +28,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["WHOLE_TABLE_S", "MongoCatalog", "fields_of"]
+__all__ = ["MongoCatalog", "fields_of"]
 
 T = TypeVar("T")
 
 _PAGE = 10_000
 _OF_APPLICATIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
-WHOLE_TABLE_S = 600.0
 _ILLEGAL_OPERATION = 20
 
 
@@ -118,10 +117,10 @@ class MongoCatalog(Catalog):
                 if not layout.is_plain:
                     remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {obstacle}"]
         if home.name == ADMIN and is_router(await self.command_if_allowed(ADMIN, {"isMaster": 1})):
-            await self.ask(partial(self._collection(table).delete_many, {}), WHOLE_TABLE_S)
+            await self.ask(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
             selection.emptied_whole()
             return ["a sharded cluster cannot drop a collection in admin"]
-        await self.ask(lambda: home.on_primary.drop_collection(table), WHOLE_TABLE_S)
+        await self.ask(lambda: home.on_primary.drop_collection(table), UNMEASURED_S)
         selection.dropped_whole()
         return remarks
 
@@ -146,7 +145,7 @@ class MongoCatalog(Catalog):
         its chunks and zones."""
         async for page in self._pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
-            await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), WHOLE_TABLE_S)
+            await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), UNMEASURED_S)
         selection.emptied_whole()
 
     async def _check_rules(self, table: str, description: Document, selection: Selection) -> None:

@@ -11,10 +11,10 @@ from pymongo.errors import InvalidName
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.mongodb.catalog import WHOLE_TABLE_S
 from ycsbpy.databases.mongodb.databases import NOTES, documents_of
 from ycsbpy.databases.mongodb.repeatable import can_repeat
 from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.own_tables import OwnTables
 from ycsbpy.errors import UsageError
 
@@ -85,7 +85,7 @@ class MongoTables(OwnTables):
         self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
     ) -> None:
         for name in names:
-            await self._catalog.ask(self._collection(name).drop, WHOLE_TABLE_S)
+            await self._catalog.ask(self._collection(name).drop, UNMEASURED_S)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         database = f"db.getSiblingDB({json.dumps(self._database.name)})"

@@ -1,11 +1,13 @@
 """Session variables reach every connection. A column's default records the variable of the session that wrote."""
 
 import pytest
+from scenariokit import answer_of
 from serverkit import invoke
 from servers import MariaDB
 from shared_servers import on
 
 import ycsbpy
+from ycsbpy.databases.mysql.waits import SESSIONS
 from ycsbpy.errors import UsageError
 
 VARIABLE = "mysql.session.lock_wait_timeout"
@@ -22,6 +24,28 @@ def test_all_clients_have_the_variables(server, table, flags):
     result = invoke(server, f"load {flags} -p mysql.db=test?lock_wait_timeout=77&sql_mode=", table=table, **SMALL)
     assert server.sql(f"SELECT DISTINCT seen FROM {table}") == "77"
     assert "lock_wait_timeout=77; sql_mode=STRICT_ALL_TABLES" in result.output
+
+
+@on(MariaDB)
+def test_a_variable_that_forbids_writes_reaches_only_the_clients_of_a_run(server, table):
+    properties = {"mysql.session.tx_read_only": 1, "table": table, **SMALL}
+    assert "only in runs" in invoke(server, "load", **properties).output
+    assert server.sql(f"SELECT 1 FROM ycsbpy_notes WHERE about = '{table}'")
+    for engine in ("native", "python"):
+        assert (
+            "mysql_1792"
+            in invoke(server, "run -P workloada", 1, engine=engine, seed=1, operationcount=9, **properties).output
+        )
+
+
+@on(MariaDB)
+def test_the_sampler_knows_a_session_that_has_never_executed_a_prepared_statement(server):
+    async def look(db):
+        [(session,)] = await db.sql("SELECT CONNECTION_ID()")
+        return session, server.sql(f"{SESSIONS} AND id = {session}").split()[-1]
+
+    session, mark = answer_of(server, look, **{"mysql.prepare": "never"})
+    assert mark == str(session)
 
 
 @on(MariaDB)

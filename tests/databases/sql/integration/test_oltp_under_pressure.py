@@ -125,3 +125,18 @@ def test_writes_that_find_no_row_are_counted_and_give_a_warning(server, engine):
         summary = run(server, "oltp", test=test, tables=1, engine=engine, operationcount=3)
         assert missing_share(summary.calls) == 1
         assert texts_of(summary, "rows_not_found")
+
+
+@on(PostgreSQL)
+def test_a_second_role_is_told_the_grant_that_lets_it_load(server, table):
+    server.sql(f"CREATE ROLE {table} LOGIN; GRANT CREATE ON SCHEMA public TO {table}")
+    properties = {"pg.user": table, "recordcount": 10, "pg.timeout": "2h"}
+    server.sql(re.search("GRANT .*", invoke(server, "load -P tpcb", 4, **properties).stderr)[0])
+    invoke(server, "load -P tpcb", **properties)
+    invoke(server, "drop --yes -P tpcb", **properties)
+
+
+@on(MariaDB)
+def test_only_a_test_that_writes_shows_how_durable_writes_are(server):
+    for test, writes in (("read_only", False), ("write_only", True)):
+        assert ("Writes" in invoke(server, f"run -P oltp_{test}", operationcount=2, diagnosis=True).output) == writes

@@ -101,3 +101,9 @@ def test_only_the_ddl_job_during_the_run_is_named(server, items):
     (job,) = counters_of(summary.diagnosis).ddl_jobs
     assert f"add index on {items}" in job.name
     assert not summary.diagnosis.gap
+
+
+def test_a_sweep_with_stale_reads_loads_its_tables_and_finds_their_rows(server, tmp_path):
+    sweep = f"sweep -P oltp_point_select --vary mysql.session.tidb_read_staleness=-2,0 --out {tmp_path}"
+    assert "found no row" not in invoke(server, sweep, recordcount=10, operationcount=10).output
+    invoke(server, "drop --yes -P oltp")
