@@ -16,7 +16,7 @@ from ycsbpy._native.channels import SqlSender, SqlStatement, Statement, Transact
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS, check_character_sets, check_quotes
-from ycsbpy.databases.sql.statements.parsing import MAX_TEXTS, Effect, parse
+from ycsbpy.databases.sql.statements.parsing import Effect, cache_size_for, parse
 from ycsbpy.databases.sql.statements.preparation import Preparation
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
@@ -201,10 +201,10 @@ class SqlSessions(Sessions):
             raise UsageError(CANNOT_WRITE)
         if self._sends_literals and parsed.order:
             check_quotes(text)
-        if len(self.known) >= MAX_TEXTS:
+        if len(self.known) >= cache_size_for(text):
             self.known.clear()
             self.merged.clear()
-        if len(self.parameter_types) >= MAX_TEXTS:
+        if len(self.parameter_types) >= cache_size_for(text):
             self.parameter_types.clear()
         counts = self.statements.counts_of(counted_as or text)
         if not is_on_keys:

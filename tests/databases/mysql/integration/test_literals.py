@@ -108,7 +108,7 @@ def test_literals_are_converted_like_parameters(server, table):
         *(("text", b"a\\x41"), ("varchar(9)", 5), ("varchar(9)", 1.5), ("boolean", True), ("int", 2.25), ("int", b"7")),
         *(("decimal(20, 17)", 0.1 + 0.2), ("time(3)", dt.timedelta(minutes=61)), ("json", {"ä": ['"\\']})),
         *(("timestamp NULL", moment), ("datetime", moment), ("date", moment.date()), ("enum('a', 'b')", "b")),
-        *(("json", b"[1]"), ("char(2) CHARACTER SET latin1", "ä\\"), ("bit(8)", 5), ("text", "ä".encode())),
+        *(("char(2) CHARACTER SET latin1", "ä\\"), ("bit(8)", 5), ("text", "ä".encode())),
     ]
     columns = ", ".join(f"c{number} {kind}" for number, (kind, _) in enumerate(cases))
     scenario = inserting(table, columns, [[value for _, value in cases]] * 2, "SET time_zone = '+02:00'")

@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
 __all__ = [
     "COMPARISONS",
-    "MAX_TEXTS",
     "MOST_VALUES",
     "MYSQL",
     "POSTGRES",
@@ -25,6 +24,7 @@ __all__ = [
     "Parsed",
     "Place",
     "Syntax",
+    "cache_size_for",
     "calls_procedure",
     "find_marks",
     "parse",
@@ -100,8 +100,7 @@ _EFFECTS = {
 _INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
 """How the statements begin with which TiDB and MySQL verify a table. They only read, and not all can be prepared."""
 MOST_VALUES = 65_535
-MAX_TEXTS = 25_000
-"""The size of the client's caches of statements. It is enough for ``oltp`` with all its tables."""
+_MAX_SHORT_TEXTS, _MAX_LONG_TEXTS, _SHORT_TEXT_LENGTH = 25_000, 2000, 200
 _MYSQL_PLACEHOLDER = "\0"
 """``kPlaceholder`` in ``ext/servers/mysql/literals.hpp``."""
 _MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
@@ -113,9 +112,17 @@ _FARTHEST_OPENING = 200
 _ids = itertools.count(1)
 
 
-@lru_cache(maxsize=MAX_TEXTS)
+def cache_size_for(text: str) -> int:
+    """How many such statements the client caches. Those of ``oltp`` with all its tables fit."""
+    return _MAX_SHORT_TEXTS if len(text) <= _SHORT_TEXT_LENGTH else _MAX_LONG_TEXTS
+
+
 def parse(text: str, syntax: Syntax) -> Parsed:
     """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
+    return _CACHED_PARSERS[cache_size_for(text)](text, syntax)
+
+
+def _parse(text: str, syntax: Syntax) -> Parsed:
     refuse_unsupported(text, syntax)
     tokens = list(syntax.tokens.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
@@ -133,6 +140,9 @@ def parse(text: str, syntax: Syntax) -> Parsed:
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
     returns_changed = effect is Effect.WRITES and words[0] != "with"
     return Parsed(text.encode(), 0 if is_plain else next(_ids), effect, tuple(order), returns_changed)
+
+
+_CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_MAX_SHORT_TEXTS, _MAX_LONG_TEXTS)}
 
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
