@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import columns_of
 from ycsbpy.measure.problems import Kind, has_problem
-from ycsbpy.measure.windows import added
+from ycsbpy.measure.window_index import index_of
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.details import circumstances, details, overall_text
@@ -188,7 +188,7 @@ _REQUESTS = '<p class="soft">A failed request is retried if possible, so its ope
 
 def _stores(summary: Summary) -> str:
     """The requests to each store. A store that is much slower than the others is marked."""
-    totals = added(window.stores for window in summary.windows)
+    totals = index_of(summary.windows).stores
     if not totals:
         return ""
     p99 = {store: total.service.value_at_percentile(99.0) for store, total in totals.items()}
