@@ -192,12 +192,14 @@ class WindowLog(Sequence[Window]):
     def __getitem__(self, place: int | slice) -> Window | tuple[Window, ...]:
         if isinstance(place, slice):
             return tuple(self[each] for each in range(*place.indices(len(self))))
-        place = range(len(self))[place]
+        return Window.from_json(json.loads(self._text(range(len(self))[place])))
+
+    def _text(self, place: int) -> str:
         begin, end = self._ends[place : place + 2]
         text = bytes(self._recent[max(0, begin - self._written) : max(0, end - self._written)])
         if self._file is not None and begin < self._written:
             text = os.pread(self._file.fileno(), end - begin - len(text), begin) + text
-        return Window.from_json(json.loads(text))
+        return text.decode()
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Sequence) and len(self) == len(other) and all(map(Window.__eq__, self, other))
@@ -206,6 +208,13 @@ class WindowLog(Sequence[Window]):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return tuple, (tuple(self),)
+
+
+def json_texts(windows: Sequence[Window]) -> Iterator[str]:
+    """Each window as one line of JSON. A log has these texts already."""
+    if isinstance(windows, WindowLog):
+        return map(windows._text, range(len(windows)))  # noqa: SLF001  ours
+    return (json.dumps(window.to_json(), separators=(",", ":")) for window in windows)
 
 
 def without_short_end(windows: Iterable[Window]) -> list[Window]:

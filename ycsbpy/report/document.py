@@ -28,7 +28,7 @@ from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, mad
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary
-from ycsbpy.measure.windows import added
+from ycsbpy.measure.windows import added, json_texts
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, is_private, write_whole
 from ycsbpy.report.schema1 import with_problems
@@ -213,8 +213,8 @@ def write_document(document: Document, path: str) -> None:
 def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
     """One line for each window. They are read one by one, because a long run has many."""
     gap = _WINDOWS
-    for window in windows:
-        yield f"{gap}\n{json.dumps(window.to_json(), separators=(',', ':'))}"
+    for text in json_texts(windows):
+        yield f"{gap}\n{text}"
         gap = ","
     yield "]" if windows else f"{_WINDOWS}]"
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import fcntl
 import glob
 import hashlib
-import json
 import os
 import shutil
 import tempfile
@@ -25,7 +24,7 @@ from ycsbpy.config.input_files import MIB, numbered_lines, parse_json
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.known_fields import checked
-from ycsbpy.measure.windows import Window, WindowLog
+from ycsbpy.measure.windows import Window, WindowLog, json_texts
 from ycsbpy.report.document import read_document, write_document
 from ycsbpy.report.files import write_somewhere
 from ycsbpy.wording import seconds
@@ -56,8 +55,7 @@ class Unfinished:
         """Store the document so far, and the windows that are new. Raises ``OSError`` or ``RunError``; do not call it
         again then."""
         with (self._folder / "windows").open("a", encoding="utf-8") as file:
-            for window in windows:
-                file.write(json.dumps(window.to_json(), separators=(",", ":")) + "\n")
+            file.writelines(f"{text}\n" for text in json_texts(windows))
             file.flush()
             os.fsync(file.fileno())
         self.save_document(document)
