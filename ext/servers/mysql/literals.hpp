@@ -43,15 +43,16 @@ inline void write_string(servers::Output& out, std::string_view text) {
     out.byte(')');
 }
 
+/// TiDB would store X'37' in an integer column as 55, even after _binary.
 inline void write_binary(servers::Output& out, std::string_view data) {
     static constexpr char kDigits[] = "0123456789ABCDEF";
-    out.bytes("_binary X'");
+    out.bytes("UNHEX('");
     char* digit = out.room(2 * data.size());
     for (const char byte : data) {
         *digit++ = kDigits[byte >> 4 & 15];
         *digit++ = kDigits[byte & 15];
     }
-    out.byte('\'');
+    out.bytes("')");
 }
 
 /// Returns false for NaN and infinity, which have no literal.

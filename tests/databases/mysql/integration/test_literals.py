@@ -3,6 +3,7 @@
 
 import datetime as dt
 import random
+import re
 import struct
 from decimal import Decimal
 
@@ -91,7 +92,8 @@ def test_random_values_are_stored_unchanged_in_every_sql_mode(server, table):
 
 
 def test_another_character_set_is_refused_without_prepared_statements_and_keeps_the_bytes_of_a_batch(server, table):
-    names = ["latin1", "utf8"] if server.name == SingleTiDB.name else ["latin1", "utf8", "gbk", "sjis", "big5"]
+    """TiDB rejects a statement that is not valid GBK, and lacks the other two."""
+    names = ["latin1", "utf8"] + ["gbk", "sjis", "big5"] * (server.name != SingleTiDB.name)
     for name in names:
         rows = [row[:3] for row in random_rows(name)]
         scenario = inserting(f"{table}_{name}", "id int, t blob, b blob", rows, f"SET NAMES {name}")
@@ -117,6 +119,15 @@ def test_literals_are_converted_like_parameters(server, table):
     assert inserts_in(loaded, table) == 1
     as_text, prepared = (select(server, f"SELECT * FROM {table}", **each) for each in (NEVER, {}))
     assert repr(as_text) == repr(prepared) == repr([prepared[-1]] * 6)
+
+
+def test_literals_find_their_rows_by_an_index(server, table):
+    rows = [(f"ä\\{number}", b"\xff%d" % number) for number in range(500)]
+    load(server, inserting(table, "t varchar(9) CHARACTER SET utf8mb4 UNIQUE, b varbinary(9) UNIQUE", rows))
+    for column, value in zip("tb", rows[7], strict=True):
+        query = f"SELECT * FROM {table} WHERE {column} = $1"
+        assert select(server, query, value, **NEVER) == [rows[7]]
+        assert not re.search("'ALL'|Table scan|FullScan", str(select(server, f"EXPLAIN {query}", value, **NEVER)))
 
 
 def test_only_placeholders_are_replaced(server):
