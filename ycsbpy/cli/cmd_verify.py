@@ -301,11 +301,11 @@ def _print(what: str, result: VerificationResult) -> None:
         if not snapshot.max_replicas:
             replicas = "the replicas that the placement rules ask for"
         leader = "" if reads is None or reads.without_key else ", and a leader"
-        spread = f"{'is' if single else 'are'} spread"
+        placement = f"{'is' if single else 'are'} spread"
         if (used := sum(bool(store.regions) for store in snapshot.tikv_stores)) < len(snapshot.tikv_stores):
-            spread = f"on only {used} of {len(snapshot.tikv_stores)} stores"
+            placement = f"on only {used} of {len(snapshot.tikv_stores)} stores"
         sentence = {
             "replication": f"{'the' if single else 'each of'} {regions} has {replicas}{leader}",
-            "balance": f"{regions} {spread}, {replicas} each, and PD has nothing more to do",
+            "balance": f"{regions} {placement}, {replicas} each, and PD has nothing more to do",
         }[what]
         echo.show(f"{what}: {sentence}")

@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 from browser import PROGRAM, visit
+from native.programs import HERE, compiled
 from pdhelp import pd_post
 from processes import until
-from programs import HERE, compiled
 from replicas import replica_digests
 
 from ycsbpy.cluster import Playground, Spec, statedir

@@ -49,7 +49,7 @@ def other_kind(table: str, kind: str) -> PropertyError:
 def is_version(key: bytes) -> bool:
     """Whether a key belongs to a long value of a transaction: an encoded key and a timestamp. The keys of a table with
     a short name can look like this in the range of its raw data."""
-    if key.isascii():  # an encoded key never is, and this is ten times as fast
+    if key.isascii():  # an encoded key never is, and decoding is slow
         return False
     try:
         from_memcomparable(key[:-_TIMESTAMP_BYTES])
