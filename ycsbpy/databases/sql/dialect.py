@@ -163,7 +163,7 @@ class Dialect(Connector[SqlConnection]):
         self.call_it(name)
         self.seconds = min(self.seconds, login.seconds)
         self.cancellations = Cancellations()
-        self._turns: Iterator[tuple[str, int]] = itertools.cycle(self.addresses)
+        self.plan_connections(range(0))
         self._is_tls_settled = login.needs_tls
 
     def variables_statement(self) -> str:
@@ -178,14 +178,16 @@ class Dialect(Connector[SqlConnection]):
         """One for each client. A single process with fewer clients than servers still uses all servers."""
         return max(clients, len(self.addresses)) if self.shard.is_whole else clients
 
-    def address_of(self, number: int, failures: int = 0) -> tuple[str, int]:
-        """The server of a client's connection. The connections of all shards together go to the servers round-robin,
-        and after each failure to the next one."""
-        return self.addresses[(self.shard.index + number * self.shard.count + failures) % len(self.addresses)]
+    def address_of(self, number: int, skipped: int = 0) -> tuple[str, int]:
+        """The server of a client's connection. The connections of all shards together go to the servers round-robin.
+        A connection moves on by the servers that it has ``skipped``."""
+        return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
 
     def plan_connections(self, numbers: range) -> None:
-        """Let the next calls of ``connect`` make the clients' connections with these numbers."""
-        self._turns = itertools.chain(map(self.address_of, numbers), itertools.cycle(self.addresses))
+        """Let the next calls of ``connect`` make the clients' connections with these numbers. Later calls go to all
+        servers in turn."""
+        later = (self.address_of(0, skipped) for skipped in itertools.count())
+        self._turns = itertools.chain(map(self.address_of, numbers), later)
 
     async def connect(self) -> SqlConnection:
         host, port = next(self._turns)

@@ -83,6 +83,8 @@ class SqlDriver(Driver):
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_names(config)
         self.dialect = dialect
+        if config.value("shard"):
+            dialect.shard = Shard.parse(config.text("shard"))
         self.statements = Statements(dialect, field_names(config))
         self._calls = Calls(dialect.login.seconds, self._refusal)
         self._pool = Pool(dialect)
@@ -185,8 +187,6 @@ class SqlDriver(Driver):
     def checks(self, intent: Intent) -> Checks:
         self._own_tables = intent.own_tables
         self._all_clients = max(1, intent.config.integer("threadcount"))
-        if intent.config.value("shard"):
-            self.dialect.shard = Shard.parse(intent.config.text("shard"))
         return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
 
     @abstractmethod
