@@ -115,7 +115,8 @@ oltp.derive("to_digits", shuffled_digits)
 
 def new_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
     """The columns k, c and pad of a new row."""
-    return keys.one(draw), draw.bytes(119).translate(TO_DIGITS).decode(), draw.bytes(59).translate(TO_DIGITS).decode()
+    k, digits = 1 + keys.below(draw, keys.recordcount), draw.bytes(179).translate(TO_DIGITS).decode()
+    return k, digits[:119], digits[120:]
 
 
 @cache
@@ -130,7 +131,8 @@ oltp.parameter("index_first", default=False, meaning="Whether a load creates the
 oltp.parameter("parallel_tables", default=True, meaning="Whether a load fills all tables at the same time.")
 oltp.parameter("load_rand_type", "uniform", "The distribution of k in a load.", choices=RAND_TYPES)
 oltp.derive("load_keys", lambda recordcount, load_rand_type: Keys(recordcount, rand_type=load_rand_type))
-oltp.derive("rows_in_turn", lambda recordcount, parallel_tables: 1000 if parallel_tables else recordcount)
+oltp.parameter("rows_in_turn", 10_000, "parallel_tables: the rows that a table gets before the next one.", minimum=1)
+oltp.derive("turn", lambda recordcount, parallel_tables, rows_in_turn: rows_in_turn if parallel_tables else recordcount)
 
 COLUMNS = "k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NULL"
 
@@ -152,12 +154,14 @@ async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc:
 
 
 @oltp.load(count=lambda recordcount, tables: recordcount * tables)
-async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, rows_in_turn: int, load_keys: Keys) -> None:
+async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: int, load_keys: Keys) -> None:
     """The tables take turns, so that concurrent clients write to different tables."""
-    earlier_rounds, place_in_round = divmod(draw.number, rows_in_turn * len(names))
-    earlier_rows = earlier_rounds * rows_in_turn
-    table, place_in_turn = divmod(place_in_round, min(rows_in_turn, recordcount - earlier_rows))
-    await db.sql(insert_statement(names[table]), earlier_rows + place_in_turn + 1, *new_values(draw, load_keys))
+    number, round_size = draw.number, turn * len(names)
+    earlier_rows, index = number // round_size * turn, number % round_size
+    if earlier_rows + turn > recordcount:  # the last round is shorter
+        turn = recordcount - earlier_rows
+    k, c, pad = new_values(draw, load_keys)
+    await db.sql(insert_statement(names[index // turn]), earlier_rows + index % turn + 1, k, c, pad)
 
 
 @oltp.after_load(for_each=lambda names, index_first: [] if index_first else names)
@@ -456,8 +460,9 @@ oltp.traits(
     external=["prepared_by", "table_prefix"],
     find_size=find_size,
     key_ranges=lambda names, recordcount: {table: [recordcount] for table in names},
-    batch_sizes={"add_row": 16_000},
-    partial_load={"auto_inc": False, "index_first": True, "parallel_tables": False},  # parts may differ in recordcount
+    batch_sizes={"add_row": 10_000},
+    # Another part may be loaded with another recordcount, or by an earlier release.
+    partial_load={"auto_inc": False, "index_first": True, "parallel_tables": False, "rows_in_turn": 1000},
     growing=["insert"],
     shrinking=["delete"],
     validate=validate,

@@ -55,7 +55,9 @@ def test_the_share_of_draws_in_a_range(properties, first, last, share):
 )
 def test_the_order_of_the_load(parallel_tables, rows):
     """Interrupted loads depend on this order."""
-    config = configured(["oltp"], ["tables=2", "recordcount=1002", f"parallel_tables={parallel_tables}"])
+    config = configured(
+        ["oltp"], ["tables=2", "recordcount=1002", "rows_in_turn=1000", f"parallel_tables={parallel_tables}"]
+    )
     rehearsal = Rehearsal(config.scenario, config, seed=1)
     for number, (suffix, row) in zip([0, 999, 1000, *range(1999, 2004)], rows, strict=True):
         [done] = rehearsal.perform(config.scenario.load_step, Phase.LOAD, [number])
@@ -95,6 +97,6 @@ def test_an_option_of_sysbench_gets_its_parameter():
     assert "-p rand_type=" in CliRunner().invoke(app, ["run", "--dry-run", "--rand-type=pareto"]).output
 
 
-@pytest.mark.parametrize(("properties", "rows"), [([], 16_000), (["batch.size=7"], 7), (["shard=0/2"], 39)])
+@pytest.mark.parametrize(("properties", "rows"), [([], 10_000), (["batch.size=7"], 7), (["shard=0/2"], 39)])
 def test_a_small_load_has_large_batches_unless_shards_divide_it(properties, rows):
     assert configured(["oltp"], properties).for_command("load").integer("batch.size") == rows

@@ -47,7 +47,12 @@ IDENTITIES = {
         "e0d34c9f",
         ("tables",),
         checksum_in_0_4="8fcf0ee2",
-        earlier_values=(("auto_inc", "false"), ("index_first", "true"), ("parallel_tables", "false")),
+        earlier_values=(
+            ("auto_inc", "false"),
+            ("index_first", "true"),
+            ("parallel_tables", "false"),
+            ("rows_in_turn", "1000"),
+        ),
     ),
     "sessions": Identity("afee23d9", ("lifetime", "size")),
     "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab", earlier_values=(("index_first", "true"),)),

@@ -168,7 +168,7 @@ def test_resume_loads_a_block_that_the_server_has_lost(server, table, shop):
 
 @on(PostgreSQL)
 def test_a_disturbed_load_counts_the_blocks_that_the_server_has_lost(server, table):
-    scenario = ycsbpy.Scenario(table, recordcount=60, tables=[table])
+    scenario, faults = ycsbpy.Scenario(table, recordcount=60, tables=[table]), [59]
 
     @scenario.schema
     async def create(db):
@@ -176,7 +176,8 @@ def test_a_disturbed_load_counts_the_blocks_that_the_server_has_lost(server, tab
 
     @scenario.load
     async def add(db, draw):
-        if draw.number == 59:
+        if draw.number in faults:
+            faults.clear()
             [(session,)] = await db.sql("SELECT pg_backend_pid()")
             server.sql("DELETE FROM ycsbpy_notes WHERE about LIKE 'blocks of %' AND name = '13' AND note = '26'")
             server.sql(f"SELECT pg_terminate_backend({session}, 60000)")
