@@ -80,6 +80,8 @@ def verify_data(
     config = described(database, config, driver=driver, on_workers=on_workers)
     if config.text("workload") not in (*CORE_NAMES, CLOSED_ECONOMY) and not logs:
         if make_workload(config, 0).checks_table:
+            for warning in config.warnings:
+                say(f"warning: {warning}")
             return Verification(check_table(database, config, say, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")

@@ -30,9 +30,9 @@ async def with_found_size(config: LoadConfig, driver: DriverBase) -> Config:
     try:
         with unmeasured_db(scenario, config, driver, only_reads=True) as db:
             found = await call_step(db, step, scenario, config, given)
-    except RunError:
-        if external_parameter(scenario, config):
-            raise
+    except RunError as error:
+        if name := external_parameter(scenario, config):
+            raise RunError(f"{name}: the tables cannot be used: {error}") from error
         return config  # the command itself reports that the scenario's tables are missing
     values = {name: shown(value) for name, value in found.items() if name not in given}
     completed: Config = config
