@@ -51,6 +51,7 @@ SUMS = {
     "engine": ("native", "python", "mixed"),
     "why_python": ("", "a reason", "a reason"),
     "sql_scenario": ("", "oltp", "oltp"),
+    "tpmc_operation": ("", "new_order", "new_order"),
     "series": ({"READ": READS}, {"SCAN": READS}, {"READ": READS, "SCAN": READS}),
     "inner": ({"READ": READS}, {"UPDATE": READS}, {"READ": READS, "UPDATE": READS}),
     "windows": ((), RUN.windows, RUN.windows),

@@ -70,7 +70,7 @@ class _RecordPerformer(Performer):
         return self._repeat(operation) if operation.number in self.in_doubt else self.perform(operation)
 
     async def _repeat(self, operation: Operation) -> Result:
-        result = await self._idempotent.perform(operation)
+        result: Result = await self._idempotent.perform(operation)
         if result.error in (NOT_REPEATABLE, CHANGES_KEY):
             self.unrepeatable.add(operation.number)
             return self.in_doubt[operation.number]

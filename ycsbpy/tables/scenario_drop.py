@@ -166,7 +166,7 @@ class ScenarioDrop:
         if self._checks_before_drop(state):
             references = {each.reference for each in objects}
             gone = (each for each in state.note.objects if each.reference not in references)
-            self._taken_by_before_drop = {*state.ours, *gone} - {*tables}
+            self._taken_by_before_drop = [*set(state.ours).difference(tables), *gone]
         await own.drop(tables, objects, say, at_once=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
