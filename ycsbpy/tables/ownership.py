@@ -52,7 +52,8 @@ class Ownership:
 
     @property
     def foreign(self) -> list[str]:
-        return [name for name in self.present if name not in self.ours]
+        ours = set(self.ours)
+        return [name for name in self.present if name not in ours]
 
     @property
     def has_note(self) -> bool:

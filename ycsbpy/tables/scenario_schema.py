@@ -256,7 +256,8 @@ class _GuardedCall:
     async def _with_altered_tables(self, note: CreatedNote, names: Sequence[str]) -> CreatedNote:
         own, before = self._own, self._before
         self._inventory.absent -= (await own.identities(sorted(self._inventory.absent))).keys() - set(names)
-        present = await own.identities([name for name in names if name in note.tables and name not in before.foreign])
+        owned = note.tables.keys() - before.foreign
+        present = await own.identities([name for name in names if name in owned])
         same = await own.proven(note.tables, present)
         present |= await own.claim([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.

@@ -63,6 +63,8 @@ class ScriptGuard(Guard):
         self._refused_creations: list[Mention] = []
         self._skipped_settings: set[str] = set()
         self._has_run_code = False
+        qualified = (parts for parts in map(name_parts, rights.names) if len(parts) > 1)
+        self._named_databases = {self._folded(parts[0].strip('"`')) for parts in qualified}
 
     # -- before a text is sent
 
@@ -224,13 +226,14 @@ class ScriptGuard(Guard):
         """How a statement leaves the URL's database; empty if it does not. A single statement may name another one,
         and so may a script if ``tables=`` does."""
         home = self._folded(self._state.database)
-        named = {self._folded(parts[0].strip('"`')) for parts in map(name_parts, self.rights.names) if len(parts) > 1}
         for action in statement.actions:
             is_database = action.family == ("schema" if self._is_mysql else "database")
             database = self._folded(action.name if is_database else action.schema if self._is_mysql else "") or home
             if database == home and is_database and action.verb in (Verb.DROPS, Verb.REPLACES):
                 return f"{action.verb.value} the database {action.name}, with all that is in it"
-            if database != home and (action.verb is Verb.ENTERS or (is_strict and database not in named)):
+            if database != home and (
+                action.verb is Verb.ENTERS or (is_strict and database not in self._named_databases)
+            ):
                 what = f"the database {database}" if is_database else f"{database}.{action.table or action.name}"
                 return f"{action.verb.value} {what}, but the URL names the database {self._state.database}"
         return ""
