@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SESSIONS", "look_of", "mysql_sampler"]
+__all__ = ["MARK_COLUMN", "SESSIONS", "look_of", "mysql_sampler"]
 
 _PAUSE_S = 0.25
 _MIN_PAUSE_S = 0.105
@@ -35,9 +35,10 @@ _MIN_PAUSE_S = 0.105
 the cache only after 0.1 s without a read."""
 _MOST_WAITERS = 64
 """InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
-SESSIONS = """SELECT id, command, state, LEFT(info, 300), IS_USED_LOCK(CONCAT('ycsbpy ', id))
+MARK_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
+SESSIONS = f"""SELECT id, command, state, LEFT(info, 300){MARK_COLUMN}
 FROM information_schema.processlist
-WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""
+WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""  # noqa: S608  constants
 _ROW_LOCKS = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
 WHERE trx_state = 'LOCK WAIT' OR trx_id IN ({blocking}) ORDER BY trx_started"""
 _BLOCKING = (
