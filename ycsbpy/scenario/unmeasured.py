@@ -72,6 +72,8 @@ async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arg
     """Like ``call_once``, with a given ``db`` and the positional ``arguments`` after it."""
     try:
         return await call_with(db, with_parameters(step, scenario, config), *arguments)
+    except ClusterError as error:  # a query of the guard has failed
+        raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
         if (failure := database_failure(db)) and not is_mistake(db):
             raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error

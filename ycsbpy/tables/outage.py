@@ -7,6 +7,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.outages import load_backoff, max_load_outage
+from ycsbpy.drivers.access import AccessError
+from ycsbpy.drivers.transient_errors import TRANSIENT
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.long_work import telling_time
 
@@ -20,7 +22,9 @@ __all__ = ["retry_after_outage"]
 
 T = TypeVar("T")
 
-_RETRIES = 2
+_UNCLASSIFIED_RETRIES = 2
+"""An error without a name is permanent if it recurs so often although the database responds."""
+_FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
 _POLL_S, _QUIET_S = 0.5, 5.0
 
 
@@ -28,15 +32,26 @@ async def retry_after_outage(
     call: Callable[[], Awaitable[T]], table: Table, config: Config, say: Callable[[str], None]
 ) -> T:
     """Await an idempotent call. After a ``ClusterError``, wait until the table's metadata can be read, and call again.
-    An error that recurs although the database responds is permanent, and is raised."""
-    for _ in range(_RETRIES if load_backoff(config) else 0):
+    A transient error is retried with a backoff, until the pauses add up to the longest allowed outage."""
+    max_outage_s = max_load_outage(config) or None
+    pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0
+    while True:
         try:
             return await call()
         except ClusterError as error:
-            with telling_time(say, f"waiting for the database ({error}):", _QUIET_S):
-                if not await _responds_within(table, max_load_outage(config) or None):
+            if isinstance(cause := error.__cause__, AccessError):
+                is_transient = cause.result.error in TRANSIENT
+            else:
+                unclassified += 1
+                is_transient = unclassified <= _UNCLASSIFIED_RETRIES
+            if not (is_transient and load_backoff(config)) or (max_outage_s and paused_s > max_outage_s):
+                raise
+            say(f"retrying after an error: {error}")
+            await asyncio.sleep(pause_s)
+            pause_s, paused_s = min(2 * pause_s, _MAX_PAUSE_S), paused_s + pause_s
+            with telling_time(say, "waiting for the database:", _QUIET_S):
+                if not await _responds_within(table, max_outage_s):
                     raise
-    return await call()
 
 
 async def _responds_within(table: Table, seconds: float | None) -> bool:

@@ -113,17 +113,28 @@ def test_a_commit_without_a_response_counts_as_loaded(app, retries):
 
 
 @on(PostgreSQL)
-@pytest.mark.parametrize("statement", ["CREATE INDEX by_id ON item (id)", "UPDATE item SET id = id + 1"])
-def test_after_load_is_retried_unless_it_has_written_rows(app, statement):
+@pytest.mark.parametrize(
+    ("statement", "is_retried"),
+    [
+        ("CREATE INDEX by_id ON item (id)", True),
+        ("ALTER TABLE item ADD PRIMARY KEY (id)", True),
+        ("CREATE INDEX ON item (id)", False),
+        ("UPDATE item SET id = id + 1", False),
+        ("SELECT lo_creat(-1)", False),
+        ("ALTER TABLE item ALTER id TYPE bigint USING id * 2", False),
+    ],
+)
+def test_after_load_is_retried_only_if_that_does_nothing_twice(app, statement, is_retried):
     scenario, calls = shop(2, 1, {}), []
+    app.sql("CREATE VIEW disconnect AS SELECT pg_terminate_backend(pg_backend_pid())")
 
     @scenario.after_load
     async def finish(db):
         calls.append(await db.sql(statement))
-        if len(calls) == 1:
-            await disconnect(app)(db)
+        if len(calls) < 4:
+            await db.sql("SELECT * FROM disconnect")
 
-    assert (has_failed(load(app, scenario)), len(calls)) == ((True, 1) if "UPDATE" in statement else (False, 2))
+    assert (has_failed(load(app, scenario)), len(calls)) == ((False, 4) if is_retried else (True, 1))
 
 
 @on(PostgreSQL)

@@ -36,7 +36,6 @@ _ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
 """After these, nothing is left of what the object held."""
 _WITH_TABLES = frozenset({"database", "schema", "owned"})
 """To drop one of these drops tables too."""
-_REPEATABLE_VERBS = frozenset({"create", "alter", "select", "set", "analyze", "vacuum"})
 _NOT_OURS = "which exists and is not proven to be this scenario's"
 
 
@@ -308,7 +307,6 @@ class ScriptGuard(Guard):
     async def sending(self, statement: Statement) -> None:
         """Call this before a statement is sent. The server may finish it although the command is killed."""
         self._has_run_code |= statement.runs_code
-        self.is_repeatable &= statement.verb in _REPEATABLE_VERBS and not statement.runs_code
         if self.rights.note_sent is None or statement.verb not in ("create", "alter"):
             return
         tables = [each for each in mentions_of(statement, CREATING) if each.action.family == "table"]

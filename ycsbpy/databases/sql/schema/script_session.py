@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy._native.channels import Rows, SqlStatement
 from ycsbpy.config.values import printable
+from ycsbpy.databases.sql.schema.actions import Verb
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import Effect, refuse_unsupported
 from ycsbpy.databases.sql.statements.scripts import Step, split_script
@@ -121,6 +122,16 @@ def _guard() -> ScriptGuard:
     return cast("ScriptGuard", guard)
 
 
+def _is_idempotent(statement: Statement) -> bool:
+    """Whether a second call of ``after_load`` skips the statement, or repeats it without harm. A function may write."""
+    text = statement.step.text
+    if statement.verb in ("select", "set"):
+        return "(" not in text.lower().replace("version()", "")
+    if _DEFINITION.match(text):
+        return not _WITHOUT_NAME.match(text) and all(action.verb is not Verb.CHANGES for action in statement.actions)
+    return statement.verb in ("analyze", "vacuum")
+
+
 async def _send_one(session: SqlSession, text: str, values: Sequence[object]) -> Rows:
     """Send a statement that is no script, on the connection of its session."""
 
@@ -148,6 +159,7 @@ async def _send(
     text, say = statement.step.text, guard.rights.say
     may_be_repeated = guard.may_be_repeated(statement)
     await guard.sending(statement)
+    guard.is_repeatable &= _is_idempotent(statement)
     try:
         rows = await send()
     except StatementError as error:
