@@ -73,8 +73,10 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
     """Raise ``UsageError`` unless the scenario can continue the table's load. A load that has begun with one step is
     continued as the first step, if that has as many records."""
     counts = _counts(config)
-    for name, part in stored_parts(table, config).items():
-        if part is None:
+    parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
+    was_extended = not config.has_order and any(part.recordcount == counts[0][1] for part in parts.values())
+    for name, part in parts.items():
+        if was_extended and part.next == part.end:  # a later load has added records to this complete one
             continue
         noted = (table.note(name, FORMAT) or {}).get("steps")
         if noted is None and (not config.has_order or part.recordcount == counts[0][1]):

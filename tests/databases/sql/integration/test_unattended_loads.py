@@ -203,3 +203,15 @@ def test_a_load_that_is_killed_in_its_schema_keeps_its_size_and_names_all_tables
     app.sql("DROP TABLE part0, part1")
     resume(app, scenario)
     assert app.sql("SELECT COUNT(*) FROM part2") == "5"
+
+
+@on(PostgreSQL)
+def test_more_accounts_can_be_added_to_tpcb_and_resumed(app):
+    load(app, "tpcb", recordcount=10)
+    app.sql("ALTER TABLE tpcb_accounts ADD CONSTRAINT fault CHECK (aid <> 11)")
+    invoke(app, "load -P tpcb", 1, recordcount=20, insertstart=10)
+    app.sql("ALTER TABLE tpcb_accounts DROP CONSTRAINT fault")
+    for _ in range(2):
+        invoke(app, "load -P tpcb --resume")
+    invoke(app, "verify data -P tpcb", recordcount=20)
+    assert app.sql("SELECT COUNT(*) FROM pg_indexes WHERE tablename = 'tpcb_accounts'") == "1"
