@@ -209,6 +209,9 @@ async def find_size(
     if needs_rows and last_id < 1:
         raise UsageError(f"{table} is empty")
     if "recordcount" not in given and last_id > 0:
+        [(neighbours,)] = await db.sql(f"SELECT COUNT(*) FROM {table} WHERE id > $1", last_id - 1000)
+        if neighbours < min(last_id, 1000) / 10:  # the last id is an outlier, such as a random one from the test insert
+            [(last_id,)] = await db.sql(f"SELECT COUNT(*) FROM {table} WHERE id > 0")
         return {"tables": tables, "recordcount": last_id} | ({"check_row_count": False} if is_external else {})
     if needs_rows and last_id < 0.9 * recordcount:  # an earlier test may have deleted the last rows
         raise UsageError(f"recordcount is {recordcount}, but the ids of {table} end at {last_id}")

@@ -68,7 +68,7 @@ def test_the_tables_of_another_tool_are_measured_and_used_but_never_loaded_or_dr
 def test_gaps_in_the_ids_of_sysbench_are_no_missing_rows(app):
     prepare(app, "oltp", as_in_sysbench)
     app.sql("UPDATE sbtest1 SET id = id + 30000 WHERE id > 9; UPDATE sbtest2 SET id = id + 60000 WHERE id > 9")
-    invoke(app, "verify data -P oltp", prepared_by="sysbench")
+    assert "recordcount=30," in said(app, "verify data -P oltp", prepared_by="sysbench")
     invoke(app, "verify data -P oltp", table_prefix="sbtest", recordcount=30)
     app.sql("DELETE FROM sbtest2 WHERE id = 5")
     invoke(app, "verify data -P oltp", 3, table_prefix="sbtest", recordcount=30)
