@@ -35,6 +35,8 @@ __all__ = ["Blocks", "block_size"]
 _MOST_RECORDS = 1000
 _FEWEST_BLOCKS = 256
 _SHRINK_AFTER_CONFLICT = 8
+_GROW_AFTER_TRANSACTIONS = 100
+"""After so many transactions without a conflict, their size doubles again."""
 _MAX_HALVINGS = 4
 """Each retry of a block halves its transactions, in case they take longer than the timeout."""
 
@@ -89,6 +91,7 @@ class Blocks:
     log: LoadLog | None
     before_block: Callable[[], Awaitable[None]]
     _unfinished: dict[int, _Attempts] = field(default_factory=dict)
+    _since_conflict: int = 0
     most_in_transaction: int = field(init=False)
     """How many records a transaction may have. Each conflict lowers this for all clients, because records that change
     the same rows deadlock only if a transaction has several of them."""
@@ -143,8 +146,12 @@ class Blocks:
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
     ) -> int:
         """Load the first of these records in the transaction of ``db``, and return how many it has loaded."""
+        self._since_conflict += 1
         if next(earlier_attempts):
+            self._since_conflict = 0
             self.most_in_transaction = max(1, self.most_in_transaction // _SHRINK_AFTER_CONFLICT)
+        elif self._since_conflict % _GROW_AFTER_TRANSACTIONS == 0:
+            self.most_in_transaction = min(self.size, 2 * self.most_in_transaction)
         transaction = db._calls
         try:
             if self.log is not None:
