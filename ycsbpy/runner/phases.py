@@ -78,7 +78,8 @@ async def run_phase(
     """
     stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
     replaces_records = capabilities_of(unwrapped(driver)).replaces_records
-    if replaces_records is not None and not replaces_records(unwrapped(driver), workload.table):
+    is_scenario_load = bool(workload._ycsbpy_steps)  # noqa: SLF001  it decides itself what is safe to retry
+    if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff=()))  # or a record is there twice
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())

@@ -215,3 +215,25 @@ def test_more_accounts_can_be_added_to_tpcb_and_resumed(app):
         invoke(app, "load -P tpcb --resume")
     invoke(app, "verify data -P tpcb", recordcount=20)
     assert app.sql("SELECT COUNT(*) FROM pg_indexes WHERE tablename = 'tpcb_accounts'") == "1"
+
+
+@on(PostgreSQL)
+@pytest.mark.parametrize("is_counter", [False, True])
+def test_a_record_with_an_unknown_outcome_is_retried_only_if_it_is_idempotent(app, is_counter):
+    scenario, cuts = ycsbpy.Scenario("shop", recordcount=2), [1]
+    with Proxy(app.server.port) as proxy:
+
+        @scenario.load
+        async def add(db, draw):
+            key = b"%d" % draw.number
+            value = (await db.get(key) or b"") + b"x" if is_counter else b"x"
+            if draw.number in cuts:
+                cuts.clear()
+                proxy.replace_reply(containing=b"INSERT 0 1", by=b"\0" * 16)
+            await db.put(key, value)
+
+        load(app, scenario, recordcount=1, ignoremanifest=True)
+        app.sql("DELETE FROM shop")
+        summary = load(app, scenario, ignoremanifest=True, **{"pg.port": proxy.port})
+    assert (summary.accounting.unknown, sum(summary.attempts.failed.values())) == (int(is_counter), 1)
+    assert app.sql("SELECT length(v) FROM shop").split() == ["1", "1"]
