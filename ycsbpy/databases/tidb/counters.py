@@ -133,7 +133,8 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
             return Look(())
         involved = {*holders, *holders.values()}
         locks = [(session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS) if trx in involved]
-        sessions = await connection.rows(SESSIONS.replace("processlist", "cluster_processlist").replace(MARK_COLUMN, ""))
+        query = SESSIONS.replace("processlist", "cluster_processlist").replace(MARK_COLUMN, "")
+        sessions = await connection.rows(query)
         found = look_of([(number, command, b"", text) for number, command, _, text in sessions], locks, ours)
         holder = Activity.STORE_WRITE if found.holder is Activity.LOG else found.holder
         waiting = [seen for seen in found.seen if seen.activity is Activity.ROW_LOCK]
