@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 import asyncpg
 
+from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.renewals import Renewals
 from ycsbpy.databases.postgres.cancel import PostgresLeftover
@@ -22,6 +23,7 @@ from ycsbpy.databases.postgres.design import read_design
 from ycsbpy.databases.postgres.hosting import SIGNS, as_hosted
 from ycsbpy.databases.postgres.hosts import Hosts
 from ycsbpy.databases.postgres.login import TO_PRIMARY, Handshake
+from ycsbpy.databases.postgres.options import describe_restrictions, without_restrictions
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.settings import PostgresSettings
 from ycsbpy.databases.postgres.stream import Stream, connect_library
@@ -45,7 +47,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
@@ -190,8 +192,15 @@ class Postgres(Dialect):
             self.address = str(self.hosts.latest.server)
         return connection
 
+    def session_settings(self) -> PostgresSettings:
+        """The settings for a new connection. Only the clients of a run get all of ``pg.options``."""
+        startup = self.settings.startup
+        if "options" not in startup or (self.is_run and not reads_the_leader()):
+            return self.settings
+        return replace(self.settings, startup={**startup, "options": without_restrictions(startup["options"])})
+
     async def _connection(self, attempt: Attempt) -> SqlConnection:
-        library, stream = await connect_library(self.settings, attempt)
+        library, stream = await connect_library(self.session_settings(), attempt)
         for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
         connection = _Connection(library, stream, attempt, names_statements=self.names_statements)
@@ -361,7 +370,7 @@ class PostgresPath(SqlPath):
                 raise NeedsPythonError(
                     f"the engine's TLS cannot honour {settings.beyond_engine}", "leave that setting out"
                 )
-            handshake = Handshake(wire, settings, attempt)
+            handshake = Handshake(wire, self._dialect.session_settings(), attempt)
             request = await handshake.begin()
             await handshake.authenticate(request, wire.native.peer_certificate)
             await handshake.finish()
@@ -378,6 +387,7 @@ class PostgresDriver(SqlDriver):
     name: ClassVar[str] = "pg"
     own_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
+    dialect: Postgres
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -388,6 +398,10 @@ class PostgresDriver(SqlDriver):
         await super().open()
         if self.dialect.has_pooler:
             self._pool.size = 1
+
+    def describe(self) -> Mapping[str, str]:
+        session = describe_restrictions(self.dialect.settings.startup.get("options", ""))
+        return {**super().describe(), **without_empty(session=safe_text(session))}
 
     async def reading(self) -> Reading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:

@@ -147,6 +147,7 @@ class Dialect(Connector[SqlConnection]):
     prepared_limit: int | None = None
     """How many statements all connections together may prepare."""
     shard = WHOLE
+    is_run = False
     has_pooler = False
     only_reads = False
     """Whether the server is known to refuse all writes."""

@@ -185,6 +185,7 @@ class SqlDriver(Driver):
         return tables
 
     def checks(self, intent: Intent) -> Checks:
+        self.dialect.is_run = intent.command == "run" and not intent.verifies
         self._own_tables = intent.own_tables
         self._all_clients = max(1, intent.config.integer("threadcount"))
         return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
