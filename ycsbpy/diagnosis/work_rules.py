@@ -42,6 +42,7 @@ _MANY_ROWS = 3000
 _WASTEFUL = 10
 """Rows that are read for each one that is returned or changed."""
 _LEAST_ROW_NS, _MOST_ROW_NS = 15, 20_000
+_MIN_INNODB_ROW_NS, _MIN_LOCKED_ROW_NS = 40, 100
 _SLOW_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
 _NOTABLE_LOAD = 0.1
@@ -146,9 +147,23 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
     if worked_ns < rows / count * _LEAST_ROW_NS or fastest_ns > rows / count * _MOST_ROW_NS:
         return False
+    if "innodb_buffer_pool_size" in server.setup.settings and not _is_own_scan(server, call, rows / count, fastest_ns):
+        return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _QUERY.match(call.text)
     return reads.scans is None or reads.scans >= _MOSTLY * count or is_uncounted
+
+
+def _is_own_scan(server: ServerFigures, call: Call, rows: float, fastest_ns: float) -> bool:
+    """Tell our scans from those of other sessions, which MySQL counts too. A wait for a core looks like work in the
+    samples, so even the fastest call must have had the time to read the ``rows``, unless the calls are clearly slow."""
+    if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
+        return False  # it uses the primary key of a table without triggers
+    working_ns = server.spent_ns(call, *_WORKING)
+    if _writes(call) and server.waits.samples:  # the fastest write has also waited for locks and syncs
+        fastest_ns *= working_ns / (call.ns or 1)
+    ns = max(fastest_ns, working_ns / call.counts.count) if is_slow(server, call, working_ns) else fastest_ns
+    return ns >= rows * (_MIN_LOCKED_ROW_NS if _writes(call) else _MIN_INNODB_ROW_NS)
 
 
 def _reads_no_rows(server: ServerFigures, call: Call) -> bool:
