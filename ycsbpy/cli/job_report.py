@@ -19,7 +19,7 @@ from ycsbpy.jobs.conclusion import concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
-from ycsbpy.measure.problems import Kind
+from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.file_names import written_line
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.cli.options import BenchArguments
+    from ycsbpy.cli.printers import Printer
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, Perform
     from ycsbpy.measure.problems import Problem
@@ -36,6 +37,8 @@ if TYPE_CHECKING:
 __all__ = ["report", "report_load", "report_run"]
 
 _READER_GONE = (errno.EPIPE, errno.EIO)
+_MANY_WINDOWS = 10_000
+"""The reports of a longer run take seconds to write, so its summary is printed first. Its journal keeps it safe."""
 
 
 def report_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
@@ -95,6 +98,24 @@ def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
         job.journal.remove()
 
 
+def _save_and_show(job: Job, document: Document, printer: Printer, *, shows_first: bool) -> Document:
+    def show(result: Document, comparison: list[str]) -> None:
+        if _only_mistakes(result):
+            printer.spoiled_result(result)
+        else:
+            printer.result(result)
+            if comparison:
+                click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
+        if shows_first and (job.json_file or job.html_file):
+            printer.notify("writing the report …")
+
+    with saving_first():
+        saved, comparison = concluded(job, document, is_printed_later=True, before_saving=show if shows_first else None)
+    if not shows_first:  # so that problems with standard output cannot prevent saving
+        show(saved, comparison)
+    return saved
+
+
 def report(
     job: Job,
     arguments: BenchArguments,
@@ -138,21 +159,17 @@ def report(
         with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
             document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
         document = checked(document)
-        with saving_first():  # before anything else, so that problems with standard output cannot prevent it
-            document, comparison = concluded(job, document, is_printed_later=True)
-        if mistakes := _only_mistakes(document):
-            printer.spoiled_result(document)
-        else:
-            printer.result(document)
-            if comparison:
-                click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
+        is_long = sum(len(phase.windows) for phase in document.phases) > _MANY_WINDOWS
+        document = _save_and_show(job, document, printer, shows_first=is_long)
+        if not (mistakes := _only_mistakes(document)):
             _name_files(job, document, printer.notify)
     _close_journal(job, document, was_printed=not output_errors)
     if mistakes:
         raise MistakeError(mistakes, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _READER_GONE]
     problems = [not_written(f"standard output: {reason}") for reason in reasons]
-    if printer.shows_problems and not problems:
+    has_unprinted_problem = is_long and has_problem(document.problems, Kind.FILE_NOT_WRITTEN)
+    if printer.shows_problems and not (problems or has_unprinted_problem):
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))
     printer.warnings(document)

@@ -71,7 +71,13 @@ def check_files(job: Job) -> None:
     check_outputs(job.outputs)
 
 
-def concluded(job: Job, document: Document, *, is_printed_later: bool = False) -> tuple[Document, list[str]]:
+def concluded(
+    job: Job,
+    document: Document,
+    *,
+    is_printed_later: bool = False,
+    before_saving: Callable[[Document, list[str]], None] | None = None,
+) -> tuple[Document, list[str]]:
     """Compare the result of a job with its baseline, and save it. Return it with the problems of both steps, and the
     comparison as text. If the result ``is_printed_later`` and has no file, the caller must remove the journal."""
     document = with_conflicts_allowed(job, with_advice(job, with_hint_for_checks(job, document)))
@@ -80,6 +86,8 @@ def concluded(job: Job, document: Document, *, is_printed_later: bool = False) -
         document, comparison = job.baseline.compare(document)
         document, json_file = job.baseline.kept_from(document, job.json_file)
         job = replace(job, json_file=json_file)
+    if before_saving is not None:
+        before_saving(document, comparison)
     document = _save_reports(job, document, is_safe=not (is_printed_later or job.json_file or job.html_file))
     if job.junit_file:
         from ycsbpy.report.junit import write_junit
