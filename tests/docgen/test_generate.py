@@ -40,7 +40,8 @@ def test_the_template_is_all_defaults(tmp_path: Path) -> None:
     assert config.warnings == ()
     assert config.non_default() == {}
     written = {name for name in config.settings if config.was_set(name)}
-    assert written == {entry.name for entry in PROPERTIES if entry.default and not entry.ignored}
+    changing_retries = {"giveupafter", "core_workload_insertion_retry_limit", "core_workload_insertion_retry_interval"}
+    assert written == {entry.name for entry in PROPERTIES if entry.default and not entry.ignored} - changing_retries
 
 
 def test_every_alternative_in_the_template_works(tmp_path: Path) -> None:
