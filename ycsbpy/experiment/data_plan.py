@@ -6,6 +6,7 @@ for reloads. This module only reads from the servers; ``tables.py`` loads and dr
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -32,13 +33,15 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import Case, Plan, Run
     from ycsbpy.report.sweep_state import SweepState
 
-__all__ = ["USERS_TABLES", "DataPlan", "for_load"]
+__all__ = ["USERS_TABLES", "DataPlan", "for_load", "writable"]
 
 USERS_TABLES = "your tables"
 """The origin of the properties that follow from the user's data."""
 _TIKV_LOCATION = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _ALSO_FOR_LOADS = ("presplit", "giveupafter", "core_workload_insertion")
 _LOADERS = "64"
+_MYSQL_READ_ONLY = {"mysql.session.tx_read_only", "mysql.session.transaction_read_only"}
+_PG_READ_ONLY = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
 
 
 class DataPlan:
@@ -206,10 +209,19 @@ def _records_of_load(config: Config) -> int:
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 
+def writable(config: Config) -> Config:
+    """Let the sweep load and drop its own tables, although the sessions of its runs are read-only."""
+    for name in _MYSQL_READ_ONLY & config.settings.keys():
+        config = config.with_value(name, "0", "the sweep")
+    if "pg.options" in config.settings and _PG_READ_ONLY.search(options := str(config.value("pg.options"))):
+        config = config.with_value("pg.options", _PG_READ_ONLY.sub("off", options), "the sweep")
+    return config
+
+
 def for_load(config: Config) -> Config:
     """A load is not measured, and has none of the run's limits."""
     of_runs = (name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT))
-    config = config.without(*(name for name in of_runs if not name.startswith(_ALSO_FOR_LOADS)))
+    config = writable(config).without(*(name for name in of_runs if not name.startswith(_ALSO_FOR_LOADS)))
     return config.with_value("threadcount", _LOADERS, "the sweep").with_value("diagnosis", "false", "the sweep")
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.drop import drop
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.data_plan import USERS_TABLES, DataPlan, for_load
+from ycsbpy.experiment.data_plan import USERS_TABLES, DataPlan, for_load, writable
 from ycsbpy.experiment.users_data import check_names_are_free, has_table
 from ycsbpy.jobs.bench import verdict
 from ycsbpy.jobs.described_job import LoadComplete, resumed_job
@@ -129,7 +129,7 @@ class Tables:
         if self._keeps_its_table(own):  # an earlier release has noted a table that it never made
             return
         table = make_workload(own, 0).table  # a class may add a suffix to the name
-        own = with_default_table(own, table, _SWEEP)
+        own = with_default_table(writable(own), table, _SWEEP)
         self._say(f"dropping the {_tables_text(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)

@@ -112,7 +112,6 @@ class _Mysql(Dialect):
     """Known after ``identify``."""
     who_am_i = ""
     """The query for a connection's session, if the server is known to answer it."""
-    is_run = False
     _are_variables_checked = False
 
     def __init__(self, config: Config) -> None:
@@ -542,7 +541,6 @@ class MysqlDriver(SqlDriver):
         return self.dialect.is_tidb
 
     def checks(self, intent: Intent) -> Checks:
-        self.dialect.is_run = intent.command == "run" and not intent.verifies
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
                 self.dialect.names_statements = False

@@ -45,9 +45,10 @@ _RESTRICTED = (
 """Variables that can falsify results: a pattern for the name, a pattern for the allowed values, and the reason."""
 _ONLY_FOR_RUNS = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
-    "|(tx|transaction)_read_only|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
+    "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
-"""Variables that make a session read old data, or reject valid statements."""
+"""Variables that make a session read old data, or reject valid statements. A read-only session is not among them,
+because a user may rely on it to prevent a load or a drop."""
 _MAX_STALENESS_WAIT_S = 30
 """TiDB reads the newest data that all replicas are known to have, and TiKV advances that time every 20 s."""
 

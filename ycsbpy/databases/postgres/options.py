@@ -1,19 +1,19 @@
-"""The settings in ``pg.options`` that only the clients of a run get, because they would break loads and metadata."""
+"""The timeouts in ``pg.options`` that only the clients of a run get, because they would break loads and metadata."""
 
 import re
 
 __all__ = ["describe_restrictions", "without_restrictions"]
 
 _RESTRICTION = re.compile(
-    r"(?<!\S)(?:-c\s*|--)(?P<setting>(?:(?P<timeout>[\w-]*(?:statement|lock|transaction|session)(?<!deadlock).timeout)"
-    r"|default.transaction.read.only)=(?!(?:0|off|false|no)(?!\S))(?:\\.|\S)+)",
+    r"(?<!\S)(?:-c\s*|--)(?P<setting>(?P<timeout>[\w-]*(?:statement|lock|transaction|session)(?<!deadlock).timeout)"
+    r"=(?!0(?!\S))(?:\\.|\S)+)",
     re.IGNORECASE,
 )
 
 
 def without_restrictions(options: str) -> str:
     """The options for all other sessions. A timeout is turned off, because the role's own timeout may be shorter."""
-    return _RESTRICTION.sub(lambda found: f"-c {found['timeout']}=0" if found["timeout"] else "", options)
+    return _RESTRICTION.sub(r"-c \g<timeout>=0", options)
 
 
 def describe_restrictions(options: str) -> str:

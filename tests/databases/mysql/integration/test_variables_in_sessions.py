@@ -27,15 +27,19 @@ def test_all_clients_have_the_variables(server, table, flags):
 
 
 @on(MariaDB)
-def test_a_variable_that_forbids_writes_reaches_only_the_clients_of_a_run(server, table):
-    properties = {"mysql.session.tx_read_only": 1, "table": table, **SMALL}
+def test_a_restricting_variable_reaches_only_the_clients_of_a_run(server, table):
+    properties = {"mysql.session.max_join_size": 1, "table": table, **SMALL}
     assert "only in runs" in invoke(server, "load", **properties).output
-    assert server.sql(f"SELECT 1 FROM ycsbpy_notes WHERE about = '{table}'")
-    for engine in ("native", "python"):
-        assert (
-            "mysql_1792"
-            in invoke(server, "run -P workloada", 1, engine=engine, seed=1, operationcount=9, **properties).output
-        )
+    assert answer_of(server, lambda db: db.sql("SELECT @@max_join_size"), **{"mysql.session.max_join_size": 7}) == [
+        (7,)
+    ]
+
+
+@on(MariaDB)
+def test_a_read_only_session_prevents_a_drop(server, table):
+    invoke(server, "load", table=table, **SMALL)
+    invoke(server, "drop --yes", 4, table=table, **{"mysql.session.tx_read_only": 1})
+    assert server.sql(f"SELECT COUNT(*) FROM {table}") == "8"
 
 
 @on(MariaDB)

@@ -87,7 +87,10 @@ def test_tables_of_different_sizes_are_refused(urls, sweep, workload):
 
 
 def test_session_variables_share_one_load(server, urls, sweep):
-    vary = {"mysql": {"mysql.session.tx_read_only": [1, 0]}, "pg": {"pg.options": ["-cwork_mem=1MB", "-cwork_mem=2MB"]}}
+    vary = {
+        "mysql": {"mysql.session.tx_read_only": [1, 0]},
+        "pg": {"pg.options": ["-cdefault_transaction_read_only=on", "-cwork_mem=2MB"]},
+    }
     _, loads = sweep("oltp_point_select", vary[server.database], database=urls[0], recordcount=5, repeat=2)
     assert loads == 1
 
