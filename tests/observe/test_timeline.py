@@ -71,7 +71,7 @@ def test_balance_is_done_when_nothing_was_under_way_for_long_enough() -> None:
     told = Told()
     for second, operators in enumerate([0, 2, 0, 1, 0, *[0] * int(REST_S)]):
         told.see(second, operators=operators)
-    assert told.events == [(4, "balanced: PD has stopped moving Regions")]
+    assert told.events == [(4, "PD has stopped moving Regions")]
     told.see(100)
     assert len(told.events) == 1
 
@@ -85,7 +85,7 @@ def test_a_balance_is_not_done_as_long_as_a_store_that_joined_is_not_up() -> Non
     assert told.events == [
         (1, "store 4 joined (h:4)"),
         (20, "store 4 is Up"),
-        (21, "balanced: PD has stopped moving Regions"),
+        (21, "PD has stopped moving Regions"),
     ]
 
 
@@ -102,7 +102,7 @@ def test_moves_between_two_looks_are_a_balance_too() -> None:
     for second, held in enumerate([(6, 0), (3, 3), *[(3, 3)] * 12]):
         told.at_s = second
         told.timeline.add(Sample(0.0, tuple(StoreFacts(n, "h", regions=count) for n, count in enumerate(held)), 6, 0))
-    assert told.events == [(2, "balanced: PD has stopped moving Regions")]
+    assert told.events == [(2, "PD has stopped moving Regions")]
 
 
 def test_a_rest_with_empty_stores_is_no_balance() -> None:
@@ -110,7 +110,7 @@ def test_a_rest_with_empty_stores_is_no_balance() -> None:
     for second, operators in enumerate([0, 1, *[0] * 12]):
         told.at_s = second
         told.timeline.add(Sample(0.0, stores, 20, operators))
-    assert told.events == [(2, "2 stores still empty: PD has stopped moving Regions")]
+    assert told.events == [(2, "PD has stopped moving Regions, with 2 stores still empty")]
 
 
 def test_a_long_time_gets_coarser_and_not_longer() -> None:

@@ -192,8 +192,8 @@ class Timeline:
                 self._rest_since = after.at_s
             elif after.at_s - self._rest_since >= REST_S:
                 empty = sum(store._lacks_regions for store in after.stores)  # noqa: SLF001  ours
-                state = f"{counted(empty, 'store')} still empty" if empty else "balanced"
-                self._event(Event(self._rest_since, "balance", f"{state}: PD has stopped moving Regions"))
+                remark = f", with {counted(empty, 'store')} still empty" if empty else ""
+                self._event(Event(self._rest_since, "balance", f"PD has stopped moving Regions{remark}"))
                 self._busy, self._rest_since = False, None
 
     def _event(self, event: Event) -> None:
