@@ -81,7 +81,8 @@ def test_restored_tables_are_used_with_their_size(app):
     load(app, "oltp", **SIZES["oltp"])
     app.sql("DROP TABLE ycsbpy_notes")
     for command in ("run", "run --ignore-manifest", "sweep --repeat 2 --ignore-manifest"):
-        assert "tables=2, recordcount=30" in said(app, f"{command} -P oltp", operationcount=2)
+        output = said(app, f"{command} -P oltp", operationcount=2)
+        assert all(f"{name}={size}" in output for name, size in SIZES["oltp"].items())
     assert "all 60 rows" in said(app, "verify data -P oltp")
 
 
