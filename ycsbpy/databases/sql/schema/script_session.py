@@ -4,6 +4,7 @@ only what the function's guard allows (``script_guard.py``)."""
 
 from __future__ import annotations
 
+import asyncio
 import re
 from typing import TYPE_CHECKING, Any, cast
 
@@ -43,6 +44,8 @@ _EXISTS = frozenset(
 )
 _EXISTS_BY_TEXT = ("multiple primary keys", "Duplicate key on write or update")
 """For a second primary key on PostgreSQL, and a second foreign key of one name on MariaDB. Their errors are general."""
+_STILL_BUILDING = "a background job is trying to add the same index"
+_POLL_S = 2.0
 
 
 class _GuardedTransaction(SqlTransaction):
@@ -146,6 +149,19 @@ async def _send_one(session: SqlSession, text: str, values: Sequence[object]) ->
         return await _send(session, statements[0], send, guard, is_script=False) if statements else Rows()
 
 
+async def _send_after_earlier_job(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
+    """TiDB goes on building an index after a restart, and calls it a duplicate before it is ready. Wait for that job,
+    which may still fail."""
+    for _ in range(round(timeout_s / _POLL_S)):
+        try:
+            return await send()
+        except StatementError as error:
+            if _STILL_BUILDING not in error.result.detail:
+                raise
+        await asyncio.sleep(_POLL_S)
+    raise UsageError("TiDB has not finished an earlier job for this index; see ADMIN SHOW DDL JOBS")
+
+
 async def _send(
     session: SqlSession,
     statement: Statement,
@@ -161,7 +177,7 @@ async def _send(
     await guard.sending(statement)
     guard.is_repeatable &= _is_idempotent(statement)
     try:
-        rows = await send()
+        rows = await (_send_after_earlier_job(send, session.sessions.seconds) if may_be_repeated else send())
     except StatementError as error:
         result, channel = error.result, session._channel
         exists = result.error in _EXISTS or any(words in result.detail for words in _EXISTS_BY_TEXT)
