@@ -97,6 +97,9 @@ def test_an_option_of_sysbench_gets_its_parameter():
     assert "-p rand_type=" in CliRunner().invoke(app, ["run", "--dry-run", "--rand-type=pareto"]).output
 
 
-@pytest.mark.parametrize(("properties", "rows"), [([], 10_000), (["batch.size=7"], 7), (["shard=0/2"], 39)])
+@pytest.mark.parametrize(
+    ("properties", "rows"),
+    [([], 10_000), (["threadcount=64"], 2500), (["threadcount=999"], 1000), (["batch.size=7"], 7), (["shard=0/2"], 39)],
+)
 def test_a_small_load_has_large_batches_unless_shards_divide_it(properties, rows):
     assert configured(["oltp"], properties).for_command("load").integer("batch.size") == rows

@@ -134,8 +134,7 @@ class ScenarioConfig(LoadConfig):
                 return config.without("batch.size")
             return config.without("batch.size").with_warning(no_effect("batch.size", "it is for the scenario's load"))
         if command == "load" and not self.was_set("batch.size"):
-            largest = max(map(self.default_batch_size, self.numbered_steps()))
-            return config.with_value("batch.size", str(largest), DEFAULT_BLOCKS)
+            return config.with_value("batch.size", str(self.default_batch_size()), DEFAULT_BLOCKS)
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:

@@ -469,7 +469,7 @@ class Scenario:
           manifest. ``given`` has the names that the user has set, and those keep their values.
         - ``key_ranges``: returns, for each large table, the highest value of each primary key column; the values
           begin at 1. It enables ``--pre-split``, and spreads the batches of a load over the key space.
-        - ``batch_sizes``: the default number of records per batch, by load step.
+        - ``batch_sizes``: the default number of records per batch, by load step. Over 16 clients get smaller batches.
         - ``partial_load``: the parameter values with which a load needs no ``after_load``, so that ``--shard`` or
           ``insertstart`` can divide it.
         - ``growing``: the operations that add rows, after which a sweep reloads. By default, all do.

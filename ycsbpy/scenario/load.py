@@ -109,13 +109,11 @@ class ScenarioLoad(ScenarioWorkload):
             self.key_order = self.order = StepOrder(shares)
 
     def _plan_tasks(self) -> list[_Task]:
-        """Unless the user has chosen the size of blocks, a step with few records gets smaller ones than the others."""
-        steps, most = self.config.numbered_steps(), self.config.integer("batch.size")
-        adapts_blocks = len(steps) > 1 and not self.config.has_chosen_blocks()
+        steps = self.config.numbered_steps()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
             if records := numbered.own_numbers(self.records):
-                block = min(most, self.config.default_batch_size(numbered)) if adapts_blocks else most
+                block = self.config.batch_size_of(numbered)
                 operations = range(first_operation, first_operation + len(records[::block]))
                 tasks.append(_Task(numbered.step, kind, numbered.numbers.start, records, block, operations))
                 first_operation = operations.stop

@@ -11,6 +11,8 @@ from ycsbpy.errors import UsageError
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.script import Script
@@ -21,6 +23,9 @@ DEFAULT_BLOCKS = "the size of the load"
 """The origin of a ``batch.size`` that nobody has chosen."""
 FOUND_IN_TABLES = "the contents of the tables"
 """The origin of the values that the trait ``find_size`` has returned."""
+_CLIENTS_WITH_FULL_BATCHES = 16
+"""More clients get smaller batches than the scenario declares, down to a tenth. Otherwise the rows in flight would
+take gigabytes, and the batches would time out."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,13 +66,31 @@ class LoadConfig(ConfigWithWorkload):
         """Whether the user or the scenario's properties have set ``batch.size``."""
         return self.origin("batch.size") != DEFAULT_BLOCKS and not set_by_resume(self, "batch.size")
 
-    def default_batch_size(self, numbered: NumberedStep) -> int:
-        """The number of records per batch of a load step, unless the user sets it. All releases must divide a load
-        into the same parts, so a divided load ignores the trait ``batch_sizes``."""
+    def default_batch_size(self) -> int:
+        """The records per batch of the step with the largest batches, unless the user sets ``batch.size``."""
+        largest = max(map(self._full_batch_size, self.numbered_steps()))
+        if not self._declared_batch_sizes():
+            return largest
+        clients = min(max(self.integer("threadcount"), _CLIENTS_WITH_FULL_BATCHES), 10 * _CLIENTS_WITH_FULL_BATCHES)
+        return max(1, largest * _CLIENTS_WITH_FULL_BATCHES // clients)
+
+    def batch_size_of(self, numbered: NumberedStep) -> int:
+        """The records per batch of a step. Unless the user has set ``batch.size``, that is the size of the largest
+        batches, and the other steps keep their proportions."""
+        size = self.integer("batch.size")
+        if self.has_chosen_blocks():
+            return size
+        largest = max(map(self._full_batch_size, self.numbered_steps()))
+        return max(1, self._full_batch_size(numbered) * size // largest)
+
+    def _full_batch_size(self, numbered: NumberedStep) -> int:
         from ycsbpy.scenario.blocks import block_size
 
-        declared = {} if self.dividing_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
-        return declared.get(numbered.step.name) or block_size(len(numbered.numbers))
+        return self._declared_batch_sizes().get(numbered.step.name) or block_size(len(numbered.numbers))
+
+    def _declared_batch_sizes(self) -> Mapping[str, int]:
+        """All releases must divide a load into the same parts, so a divided load ignores the trait."""
+        return {} if self.dividing_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
     def can_find_size(self) -> bool:
