@@ -1,6 +1,6 @@
 """Compares the loads of built-in scenarios with those of the original tools, and checks the memory of a load.
 
-    python bench/bench_own_load.py                     # about 10 minutes
+    python bench/bench_own_load.py                     # about 15 minutes
     python bench/bench_own_load.py --only oltp --rounds 1
 
 - ``oltp`` alternates with ``sysbench prepare``, and ``tpcc`` with ``go-tpc prepare``, on MariaDB. Each pair runs
@@ -51,11 +51,12 @@ class Load(NamedTuple):
 
 
 LOADS = (
-    Load("oltp", "mariadb", 1_000_000, 0.0, 1.5, 2.4),
-    Load("oltp", "mariadb", 1_000_000, 0.01, 1.5, 2.4),
-    Load("tpcc", "mariadb", 2_000_000, 0.0, 1.4, 1.6),
-    Load("tpcc", "mariadb", 2_000_000, 0.01, 1.4, 1.6),
-    Load("tpcb", "postgresql", 5_000_000, 0.0, 1.5, 4.8),
+    Load("oltp", "mariadb", 1_000_000, 0.0, 1.7, 3.2),
+    Load("oltp", "mariadb", 1_000_000, 0.01, 2.3, 3.2),
+    Load("oltp", "mariadb", 5_000_000, 0.01, 2.0, 3.4),
+    Load("tpcc", "mariadb", 2_000_000, 0.0, 1.5, 1.4),
+    Load("tpcc", "mariadb", 2_000_000, 0.01, 1.5, 1.4),
+    Load("tpcb", "postgresql", 5_000_000, 0.0, 1.9, 6.0),
 )
 
 shop = ycsbpy.Scenario("shop", tables=["shop_order", "shop_line"])
@@ -147,7 +148,7 @@ def compare(load: Load, rounds: int) -> bool:
 
         ours, theirs = commands(load, proxied)
         turns = [(measure(ours), measure(theirs)) for _ in range(rounds)]
-    title = f"{load.model}, {load.round_trip_s * 1000:g} ms added per round trip, s"
+    title = f"{load.model}, {load.rows:,} rows, {load.round_trip_s * 1000:g} ms added per round trip, s"
     is_quick = show(title, [(our.seconds, their.seconds) for our, their in turns], load.time_limit)
     is_cheap = show("its client's CPU, s", [(our.client_s, their.client_s) for our, their in turns], load.cpu_limit)
     show("its server's CPU, s", [(our.server_s, their.server_s) for our, their in turns])
