@@ -113,7 +113,8 @@ def test_a_restart(server, loaded):
 @on(SlowRedis)
 def test_a_server_that_is_silent_at_the_end_costs_one_note(server, loaded, tmp_path):
     properties = {"table": loaded.name, "operationcount": 0, **server.impatient}
-    with started(server, f"run -P workloada --duration 2m --target 50 --json {tmp_path}/run.json", **properties) as process:
+    command = f"run -P workloada --duration 2m --target 50 --json {tmp_path}/run.json"
+    with started(server, command, **properties) as process:
         assert until(lambda: "TOTAL" in process.stdout.readline())
         with server.frozen():
             process.terminate()
