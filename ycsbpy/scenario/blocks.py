@@ -38,7 +38,7 @@ _SHRINK_AFTER_CONFLICT = 8
 _GROW_AFTER_TRANSACTIONS = 100
 """After so many transactions without a conflict, their size doubles again."""
 _MAX_HALVINGS = 4
-"""Each retry of a block halves its transactions, in case they take longer than the timeout."""
+"""Each retry of a batch halves the size of its transactions, in case they take longer than the timeout."""
 
 
 def block_size(recordcount: int) -> int:
@@ -174,8 +174,8 @@ class Blocks:
         return range(first, min(first + self.size, self.records.stop))
 
     async def _read_settled_log(self, session: Any, log: LoadLog, first: int) -> LoadLog:
-        """Read the log after the failed transaction that began at the record ``first`` has ended in the server. That
-        transaction has locked its log entry, so inserting the same entry waits for its commit or its rollback."""
+        """Wait until the server has ended the failed transaction, and then read the batch log. That transaction has
+        locked the log entry of its ``first`` record, so inserting the same entry waits for its commit or rollback."""
         transaction = session.begin()
         try:
             await transaction.sql(*log.begin_entry(self.offset + first))

@@ -31,7 +31,7 @@ ONLY_COUNTING_ROWS = (IDENTITIES["oltp"], IDENTITIES["tpcb"])
 _CALLS_PER_STATEMENT = 40
 """The search ends when this many calls for each known statement have found no new statement."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
-"""It also ends after that many calls without a new statement, or with that many statements."""
+"""Limits for the search: the calls without a new statement, and the statements found."""
 _COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),

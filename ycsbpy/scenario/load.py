@@ -57,7 +57,7 @@ class _Task:
 
 
 class _RecordPerformer(Performer):
-    """Loads one record per operation. After an unknown outcome, the record may make only idempotent key-value calls."""
+    """Loads one record per operation. A retry after an unknown outcome may make only idempotent key-value calls."""
 
     def __init__(self, step: Step, function: Function, table: Table, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
@@ -193,7 +193,7 @@ class ScenarioLoad(ScenarioWorkload):
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _in_key_order(self, operations: int) -> int:
-        """How many of these first operations have left no gap. In a striped step, only the log knows the progress."""
+        """Round the progress down to the start of a striped step, because only the batch log knows its gaps."""
         striped = (task.operations for task in self._tasks if task.order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 

@@ -12,7 +12,7 @@ _RESTRICTION = re.compile(
 
 
 def without_restrictions(options: str) -> str:
-    """The options for all other sessions. A timeout is turned off, because the role's own timeout may be shorter."""
+    """Set each timeout to 0, for loads and metadata. Omitting a timeout would restore the role's default."""
     return _RESTRICTION.sub(r"-c \g<timeout>=0", options)
 
 
