@@ -71,7 +71,7 @@ class Peer {
         engine.add(thread, 0, thread, wire, {kind});
         _thread = std::thread([this, fd = loop::Fd(ends[1]), reply, requests] {
             for (char request = 0; ::read(fd.get(), &request, 1) == 1 && ++served < requests;) {
-                static_cast<void>(::send(fd.get(), reply.data(), reply.size(), loop::kSendFlags));
+                static_cast<void>(::send(fd.get(), reply.data(), reply.size(), loop::kSendFlags & ~MSG_DONTWAIT));
             }
         });
     }
@@ -156,8 +156,8 @@ void connections_are_used_in_turn() {
     CHECK(std::ranges::all_of(phase.peers, [](const Peer& peer) { return peer.served == 100; }));
 }
 
-void a_lost_connection_is_reported_and_replaced() {
-    Phase phase(OpKind::update, 1, 2, 20);
+void a_lost_connection_is_reported_and_replaced(std::uint64_t clients) {
+    Phase phase(OpKind::update, 1, clients, 20);
     phase.connect(0U, "own", "y", 5U);
     phase.start();
     pollfd lost{phase.engine.lost_fd(), POLLIN, 0};
@@ -203,6 +203,16 @@ void a_forced_stop_ends_each_wait() {
     CHECK(phase.errors() == "2 failed interrupted, 1 unknown interrupted");
 }
 
+void a_timeout_and_a_forced_stop_end_a_blocking_read() {
+    CHECK(errors_of(OpKind::update, "own", "", 100) == "1 unknown timeout");
+    Phase phase(OpKind::update, 1, 1, 100);
+    const Peer& peer = phase.connect(0U, "own", "");
+    phase.start();
+    wait_until([&] { return peer.served == 1; });
+    phase.engine.stop(true);
+    CHECK(phase.errors() == "1 unknown interrupted");
+}
+
 }  // namespace
 
 std::unique_ptr<servers::Codec> servers::make_codec(std::string_view, Context&) {
@@ -212,9 +222,11 @@ std::unique_ptr<servers::Codec> servers::make_codec(std::string_view, Context&) 
 int main() {
     threads_share_the_operations();
     connections_are_used_in_turn();
-    a_lost_connection_is_reported_and_replaced();
+    a_lost_connection_is_reported_and_replaced(1);
+    a_lost_connection_is_reported_and_replaced(2);
     outcomes_are_true();
     a_connection_that_does_not_get_ready_is_closed();
     a_forced_stop_ends_each_wait();
+    a_timeout_and_a_forced_stop_end_a_blocking_read();
     std::puts("ok");
 }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <mutex>
 #include <queue>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -79,6 +80,7 @@ class ClientLoop : public LoopThread {
     // ---- what a worker may replace
 
     void starting() {}
+    [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) { return _reactor.wait(until); }
     [[nodiscard]] bool has_work() const noexcept { return _running != 0; }
     /// The rows of a batch were drawn, and its time has not begun.
     static void drawn(Batch&) {}
@@ -91,7 +93,7 @@ class ClientLoop : public LoopThread {
 
     void pass() {
         wait_for_writer();
-        const auto events = _reactor.wait(wake_at());
+        const auto events = self().wait_for_events(wake_at());
         const std::lock_guard lock(_counts_mutex);
         self().serve(events);
     }

@@ -95,7 +95,7 @@ inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
 /// Returns the number of bytes read, 0 at the end of the stream, `kNothingYet` or `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t read_some(int fd, std::span<std::byte> room) noexcept {
     for (;;) {
-        const auto count = ::recv(fd, room.data(), room.size(), 0);
+        const auto count = ::recv(fd, room.data(), room.size(), MSG_DONTWAIT);
         if (count >= 0) {
             return count;
         }
@@ -103,6 +103,15 @@ inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
             return errno == EAGAIN || errno == EWOULDBLOCK ? kNothingYet : kConnectionLost;
         }
     }
+}
+
+/// Wait for data on a socket that allows blocking reads. Returns the same values as `read_some`.
+[[nodiscard]] inline std::ptrdiff_t read_blocking(int fd, std::span<std::byte> buffer) noexcept {
+    const auto count = ::recv(fd, buffer.data(), buffer.size(), 0);
+    if (count >= 0) {
+        return count;
+    }
+    return errno == EAGAIN || errno == EINTR ? kNothingYet : kConnectionLost;
 }
 
 /// Returns the number of bytes written, 0 if the socket's buffer is full, or `kConnectionLost`.

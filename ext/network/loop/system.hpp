@@ -5,6 +5,7 @@
 //   Nudge                                          wakes a waiting reactor from another thread
 //   open_socket, accept_from, kSendFlags           non-blocking sockets that programs started by us do not inherit, and
 //                                                  that raise no signal when the peer is gone
+//   allow_blocking_reads                           lets a thread wait in `recv`, where the system supports it
 //   limit_silence                                  closes a connection whose peer does not acknowledge sent data
 //   kMonotonic                                     the clock of Python's time.monotonic_ns()
 //   cpu_wait_ns                                    how long this thread waited for a CPU

@@ -1,6 +1,7 @@
 // The event loop's interface to Linux; see `system.hpp`.
 #pragma once
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -105,7 +106,13 @@ class Nudge {
 [[nodiscard]] inline Fd accept_from(int listener) noexcept {
     return Fd(::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
 }
-inline constexpr int kSendFlags = MSG_NOSIGNAL;
+inline constexpr int kSendFlags = MSG_NOSIGNAL | MSG_DONTWAIT;
+
+/// Let a `recv` without `MSG_DONTWAIT` block for up to `timeout_us`, which is below a second. Returns whether it will.
+[[nodiscard]] inline bool allow_blocking_reads(int fd, int timeout_us) noexcept {
+    const timeval timeout{0, timeout_us};
+    return setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 && ::fcntl(fd, F_SETFL, 0) == 0;
+}
 
 inline void limit_silence(int fd, int milliseconds) noexcept {
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof milliseconds);

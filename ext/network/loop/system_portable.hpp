@@ -143,6 +143,11 @@ inline constexpr int kSendFlags = MSG_NOSIGNAL;
 inline constexpr int kSendFlags = 0;
 #endif
 
+/// Always false: on macOS, `send` ignores `MSG_DONTWAIT`, so writes would block too.
+[[nodiscard]] inline bool allow_blocking_reads(int, int) noexcept {
+    return false;
+}
+
 inline void limit_silence([[maybe_unused]] int fd, [[maybe_unused]] int milliseconds) noexcept {
 #ifdef TCP_RXT_CONNDROPTIME
     const int seconds = (milliseconds + 999) / 1000;

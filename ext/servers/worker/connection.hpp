@@ -30,10 +30,24 @@ class Connection {
     [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
 
+    /// Enable `prefetch`, unless the connection uses TLS.
+    void allow_prefetch(int timeout_us) noexcept {
+        _can_prefetch = _wire.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
+    }
+
+    /// Wait for a response in a blocking read. If this returns true, call `receive` next, with the same buffer.
+    [[nodiscard]] bool prefetch(std::span<std::byte> buffer) noexcept {
+        if (_can_prefetch && calls != 0 && !is_blocked) {
+            _prefetched = loop::read_blocking(fd(), buffer);
+        }
+        return _prefetched != loop::kNothingYet;
+    }
+
     /// Pass what has arrived to the session, and return the time at which it was read. `room` is scratch space.
     std::int64_t receive(std::span<std::byte> room) {
         for (;;) {
-            const std::ptrdiff_t count = _wire.read(room);
+            const std::ptrdiff_t count =
+                _prefetched == loop::kNothingYet ? _wire.read(room) : std::exchange(_prefetched, loop::kNothingYet);
             const std::int64_t now = loop::now_ns();
             if (count == loop::kNothingYet) {
                 return now;
@@ -96,8 +110,10 @@ class Connection {
     loop::Wire _wire;
     std::unique_ptr<Session> _session;
     std::uint64_t _longest_message;
-    http2::Buffer _rest;    ///< the beginning of a message
-    std::size_t _sent = 0;  ///< bytes at the front of the session's output
+    http2::Buffer _rest;                             ///< the beginning of a message
+    std::size_t _sent = 0;                           ///< bytes at the front of the session's output
+    std::ptrdiff_t _prefetched = loop::kNothingYet;  ///< the result of the read in `prefetch`
+    bool _can_prefetch = false;
 };
 
 }  // namespace ycsbpy::servers

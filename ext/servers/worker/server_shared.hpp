@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -25,6 +26,7 @@ class Mailbox {
         {
             const std::lock_guard lock(_mutex);
             _letters.push_back(std::move(letter));
+            _has_mail = true;
         }
         _nudge.give();
     }
@@ -33,14 +35,17 @@ class Mailbox {
     [[nodiscard]] std::vector<Letter> take() {
         _nudge.take();
         const std::lock_guard lock(_mutex);
+        _has_mail = false;
         return std::exchange(_letters, {});
     }
+    [[nodiscard]] bool has_mail() const noexcept { return _has_mail; }
     [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
 
   private:
     loop::Nudge _nudge;
     std::mutex _mutex;
     std::vector<Letter> _letters;
+    std::atomic<bool> _has_mail{false};
 };
 
 /// A connection on which Python has logged in.

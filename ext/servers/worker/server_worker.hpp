@@ -82,6 +82,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     static constexpr std::int64_t kQuestionPauseNs = 50'000'000;
     static constexpr std::size_t kRoom = 256 * 1024;
     static constexpr std::size_t kMostAtOnce = 100'000;  ///< so that a pass ends although calls fail without I/O
+    static constexpr int kBlockingReadUs = 10'000;
+    static constexpr std::int64_t kMaxBlockedNs = 20'000'000;  ///< the kernel rounds that timeout up to its timer tick
 
     struct Pool {
         std::deque<Connection*> free;
@@ -91,6 +93,20 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     };
 
     // ---- the loop
+
+    /// A thread with one client and one connection waits in `recv`, which saves one of three system calls. If the
+    /// response is slow or a deadline is near, the reactor takes over. So timeouts stay exact, and a stop is noticed
+    /// within `kMaxBlockedNs`.
+    [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) {
+        static constexpr std::array<loop::Event, 1> kFirstIsReadable{{{loop::kReadable, {.u64 = 0}}}};
+        const bool may_block =
+            has_single_connection() && !_shared.mailboxes[_number].has_mail() && until - loop::now_ns() > kMaxBlockedNs;
+        return may_block && _connections[0]->prefetch(_room) ? kFirstIsReadable : _reactor.wait(until);
+    }
+
+    [[nodiscard]] bool has_single_connection() const noexcept {
+        return _clients.size() == 1 && _connections.size() == 1 && _connections[0] != nullptr;
+    }
 
     void serve(std::span<const loop::Event> events) {
         handle(events);
@@ -185,6 +201,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         connection.opening_ns = loop::now_ns();
         connection.pool = arrival.pool;
         connection.ticket = arrival.ticket;
+        if (has_single_connection()) {
+            connection.allow_prefetch(kBlockingReadUs);
+        }
         _reactor.add(connection.fd(), loop::kReadable, id);
         use(connection, [&] { _received_ns = connection.receive(_room); });
     }
