@@ -149,6 +149,20 @@ def test_a_comparison_names_a_run_that_the_client_has_limited() -> None:
     assert any(text.startswith("the client limited 9.json:") for text in warnings)
 
 
+def test_a_comparison_warns_if_the_same_clients_had_other_engine_threads() -> None:
+    def warnings(**changes):
+        old = {"engine": "native", "clients": 16, "client_load": ClientLoad(1, 0.1, 0.0)}
+        new = {**old, "client_load": ClientLoad(16, 0.1, 0.0), **changes}
+        comparison = compare_documents([measured(1, value=8, **old)], [measured(1, value=9, **new)])
+        return [text for text in comparison.warnings if "engine threads" in text]
+
+    assert warnings() == ["the runs had 1 and 16 engine threads (native.threads), so a change may be the client's"]
+    assert not warnings(client_load=ClientLoad(1, 0.2, 0.0))
+    assert not warnings(client_load=None)
+    assert not warnings(clients=256)
+    assert not warnings(engine="python")
+
+
 def test_a_comparison_says_if_the_number_of_load_generators_differs() -> None:
     two = measured(1, load_generators=(LoadGenerator("0/2", "host1", 1000.0, 0.1),) * 2)
     assert "the runs had 1 and 2 processes" in str(compare_documents([measured(1)], [two]).warnings)

@@ -24,6 +24,7 @@ __all__ = [
     "Hits",
     "assumed_spread",
     "detectable_change",
+    "different_engine_threads",
     "different_hits",
     "different_paths",
     "is_limited_by_client",
@@ -70,6 +71,19 @@ def different_paths(runs: Iterable[tuple[str, ClientPath]]) -> str:
         return ""
     places = "; ".join(f"{some_of(names[path])} ran {path}" for path in sorted(names, reverse=True))
     return f"{places}; Python adds more of its own time to each operation"
+
+
+def different_engine_threads(runs: Iterable[Summary]) -> str:
+    """Return a warning if runs with equally many clients differ in their engine threads; otherwise an empty string."""
+    threads_by_clients: dict[int, list[int]] = {}
+    for run in runs:
+        if run.engine == "native" and run.client_load is not None:
+            threads_by_clients.setdefault(run.clients, []).append(run.client_load.threads)
+    for threads in threads_by_clients.values():
+        if len(set(threads)) > 1:
+            counts = " and ".join(map(str, dict.fromkeys(threads)))
+            return f"the runs had {counts} engine threads (native.threads), so a change may be the client's"
+    return ""
 
 
 class Hits(NamedTuple):

@@ -17,6 +17,7 @@ from ycsbpy.report.caveats import (
     Hits,
     assumed_spread,
     detectable_change,
+    different_engine_threads,
     different_hits,
     different_paths,
     is_limited_by_client,
@@ -299,6 +300,8 @@ def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if len(generators) > 1:
         counts = " and ".join(map(str, generators))
         yield f"the runs had {counts} processes (--workers), so a change may be the client's"
+    elif threads := different_engine_threads(each.run for each in runs if each.has_figures):
+        yield threads
 
 
 def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
