@@ -471,7 +471,8 @@ _RUN_PROPERTIES = (
         Kind.INT,
         "0",
         "Maximum number of OS threads of the native engine. Clients and connections are divided among them. 0 means "
-        "one thread per core, each with at least 16 clients; on etcd 256, and on TiKV 8 for each store.",
+        "one thread per core, each with at least 16 clients; on etcd 256, and on TiKV 8 for each store. "
+        "A few clients of a local SQL server get a thread each.",
         _RUN,
         minimum=0,
         maximum=1024,

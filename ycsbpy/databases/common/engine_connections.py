@@ -14,7 +14,6 @@ from ycsbpy.databases.common.wire import Wire
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.drivers.native_path import NativeEngine, NeedsPythonError
 from ycsbpy.errors import ClusterError
-from ycsbpy.processes.open_files import raise_file_limit
 from ycsbpy.processes.shared_limits import max_logins
 
 if TYPE_CHECKING:
@@ -147,7 +146,6 @@ class EngineConnections(NativeEngine):
             self._opening.result()
 
     async def _fill(self) -> None:
-        raise_file_limit()
         await self._server.prepare()
         self._add_pools(self._server.pool_sizes(self.clients, self.threads))
         failure: BaseException | None = None

@@ -13,7 +13,8 @@ from ycsbpy.databases.common.renewals import Renewals
 from ycsbpy.drivers.native_path import NativePath
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.processes.shared_limits import max_engine_threads
+from ycsbpy.processes.open_files import raise_file_limit
+from ycsbpy.processes.shared_limits import can_use_all_cores, max_engine_threads
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -30,6 +31,8 @@ __all__ = ["ServerPath"]
 
 _CLIENTS_PER_THREAD = 16
 """With fewer, a thread sleeps and wakes for most operations, and each needs more CPU."""
+_MAX_DEDICATED_THREADS = 64
+"""The maximum number of clients that get a thread each. Every thread has its own histograms and file descriptors."""
 _KEEP, _CLOSE, _RENEW = range(3)
 """``After`` in ``ext/servers/worker/context.hpp``."""
 
@@ -55,6 +58,8 @@ class ServerPath(NativePath):
     """Raises the connect timeout to this many seconds, for connections that prepare many statements at login."""
     renewals = Renewals()
     """The object of the driver's connections."""
+    dedicated_threads_per_core = 0
+    """The number of clients per core up to which a thread for each client is faster on this server."""
 
     # -- set before the engine asks anything
     table: str
@@ -66,8 +71,19 @@ class ServerPath(NativePath):
         return "strict checks need TiKV" if work.is_strict else ""
 
     def threads(self, clients: int) -> int:
-        """How many threads the engine has, unless the user says so."""
+        """Return the default number of engine threads if each thread serves many clients."""
         return max(1, min(max_engine_threads(), clients // _CLIENTS_PER_THREAD))
+
+    def default_threads(self, clients: int, *, is_closed_loop_run: bool) -> int:
+        """Choose the number of engine threads for a phase without ``native.threads``.
+
+        A few clients that share their cores with an SQL server get a thread each, so that the kernel can run each
+        client on the core of its server thread. On separate cores or at a target rate, that only costs CPU time.
+        """
+        max_dedicated = min(self.dedicated_threads_per_core * max_engine_threads(), _MAX_DEDICATED_THREADS)
+        if is_closed_loop_run and clients <= max_dedicated and can_use_all_cores():
+            return clients
+        return self.threads(clients)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         """The connections of each pool. Threads get blocks of consecutive numbers, and each gets at least one."""
@@ -107,7 +123,10 @@ class ServerPath(NativePath):
 
         self.table, self.is_load, self.batch = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
         del plan["strict"], plan["repeats_writes"]
-        threads = min(threads or self.threads(plan["clients"]), plan["clients"])
+        is_closed_loop_run = not self.is_load and plan["schedule"] is None
+        threads = threads or self.default_threads(plan["clients"], is_closed_loop_run=is_closed_loop_run)
+        threads = min(threads, plan["clients"])
+        raise_file_limit()
         engine = ServerEngine(
             source,
             self.codec,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.common.native_path import ServerPath
 from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -19,6 +20,9 @@ if TYPE_CHECKING:
 
 __all__ = ["SqlPath"]
 
+_DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
+"""The measured limits for a local server, by codec (``docs/performance.md``)."""
+
 
 class SqlPath(ServerPath):
     """What the paths of MySQL and PostgreSQL share. A subclass logs in."""
@@ -28,6 +32,9 @@ class SqlPath(ServerPath):
         self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
         self.connect_seconds = self._dialect.seconds
         self.renewals = self._dialect.renewals
+        # With several servers, clients must share their connections to spread the load evenly.
+        if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
+            self.dedicated_threads_per_core = _DEDICATED_THREADS_PER_CORE[self.codec]
 
     def record_form(self) -> RecordForm:
         return RecordForm(fields=self._driver.statements.fields, text_values=True)

@@ -45,6 +45,7 @@ class StatementPath(ServerPath):
         self.codec = f"{records.codec} statements"
         self.place, self.seconds = records.place, records.seconds
         self.connect_seconds, self.renewals = records.connect_seconds, records.renewals
+        self.dedicated_threads_per_core = records.dedicated_threads_per_core
         self._names = {text: name_of(text) for text in _find_statements(work)}
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
