@@ -43,7 +43,7 @@ struct Batch {
         uncertain = false;
     }
 
-    /// Sort rows by key. Rows with the same key keep the order in which they were drawn, so that the last write wins.
+    /// Sort rows by key. The sort is stable, so the last write to a key wins.
     void sort() {
         std::stable_sort(rows.begin(), rows.begin() + static_cast<std::ptrdiff_t>(count),
                          [](const BatchRow& a, const BatchRow& b) { return a.key < b.key; });

@@ -1,8 +1,8 @@
-// The event loop of one thread, and what its clients do on each database: take an operation, wait until it is due,
-// begin it, watch its time limit, record its outcome, and stop.
+// The database-independent event loop of one engine thread. Each client takes an operation, waits until it is due, runs
+// it under a timeout, and records its outcome.
 //
-// A client draws its operation itself, or takes it from the queue that Python fills. On the hot path, threads share
-// only the counter of operations, or that queue. Other threads read results between passes.
+// A client generates its operation, or takes it from the queue that Python fills. On the hot path, threads share only
+// the operation counter or that queue. Other threads read results between passes of the loop.
 #pragma once
 
 #include <algorithm>
@@ -26,17 +26,16 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of the workers (CRTP). A `Client` is a `PhaseClient` with a `wait`, which is `nothing`, `due` or a state
-/// of the worker's own. `Shared` is a `SharedPhase` with a `plan`. The worker has these functions:
+/// Base class of the workers (CRTP). `Client` extends `PhaseClient` with the state `wait`, which is `nothing`, `due` or
+/// a worker-specific value. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
 ///
-///     begin_operation(client, index, now)   sends the first request; the worker calls `end_operation` in the end
-///     timed_out(index, now)                 must end the operation, or `renew` it
-///     interrupt(client, index, now)         must end the operation
-///     serve(events)                         one pass: handles the events, calls `run_timers`, and sends; for
-///                                           the event `kQueueNews`, it calls `queue_has_nudged`
-///     flush_all(now)                        sends
-///     next_look_ns()                        when it wants a pass at the latest
-///     wind_up()                             closes the connections
+///     `begin_operation`: send the first request, and call `end_operation` later
+///     `timed_out`: end the operation, or call `renew`
+///     `interrupt`: end the operation
+///     `serve`: handle events, call `run_timers`, and send; call `queue_has_nudged` for `kQueueNews`
+///     `flush_all`: send buffered requests
+///     `next_look_ns`: return the latest time for the next pass
+///     `wind_up`: close the connections
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
   public:
@@ -77,16 +76,16 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    // ---- what a worker may replace
+    // ---- hooks that a worker may override
 
     void starting() {}
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) { return _reactor.wait(until); }
     [[nodiscard]] bool has_work() const noexcept { return _running != 0; }
-    /// The rows of a batch were drawn, and its time has not begun.
+    /// Called after the rows of a batch are generated, before the batch is timed.
     static void drawn(Batch&) {}
-    /// From now on, no operation begins.
+    /// Called once when the phase stops starting new operations.
     void stopping() {}
-    /// A timer of the worker's own has ended (`set_timer`).
+    /// Called when a timer that the worker set with `set_timer` expires.
     void timer_rang(Client&, std::uint32_t, std::int64_t) {}
 
     // ---- the loop
@@ -144,7 +143,7 @@ class ClientLoop : public LoopThread {
         _timers.push({at, index, ++client.turn});
     }
 
-    /// Give a running operation its whole time limit again.
+    /// Restart the timeout of a running operation.
     void renew(Client& client, std::uint32_t index, std::int64_t now) noexcept {
         _operations.remove(index);
         client.deadline_ns = now + _plan.timeout_ns;
@@ -179,7 +178,7 @@ class ClientLoop : public LoopThread {
     bool _told_forced = false;
 
   private:
-    static constexpr std::uint64_t kMostDropped = 10'000;  ///< late operations that a client drops at a time
+    static constexpr std::uint64_t kMostDropped = 10'000;  ///< late operations that a client may drop in a row
 
     struct Timer {
         std::int64_t at;
@@ -243,7 +242,7 @@ class ClientLoop : public LoopThread {
 
     // ---- beginning operations
 
-    /// Draw the client's next operation. All rows of a batch have the kind of operation drawn for the first row.
+    /// Generate the client's next operation. All rows of a batch get the operation kind of the first row.
     void draw(Client& client, std::uint64_t number) {
         if (client.batch == nullptr) {
             _source.draw(_plan.domain, number, client.op);
@@ -264,7 +263,7 @@ class ClientLoop : public LoopThread {
         self().drawn(batch);
     }
 
-    /// Returns false if the client has ended instead.
+    /// Claim and generate the next operation. If none is left, end the client and return false.
     [[nodiscard]] bool draw_next(Client& client, OperationHead& head) {
         head.number = _told_stop ? kNoCount : _shared.take();
         if (head.number == kNoCount) {
@@ -275,7 +274,7 @@ class ClientLoop : public LoopThread {
         return true;
     }
 
-    /// Returns false if the client has ended instead, or waits for Python.
+    /// Take the next operation from Python's queue. Returns false if the client has ended or must wait.
     [[nodiscard, gnu::noinline]] bool take_given(Client& client, std::uint32_t index, OperationHead& head) {
         using Taken = OperationQueue::Taken;
         const bool has_stopped = _told_stop || _shared.stop.load(std::memory_order_relaxed) != 0;
@@ -296,7 +295,7 @@ class ClientLoop : public LoopThread {
         --_running;
     }
 
-    /// Like a client whose operation is not due, but without a timer.
+    /// Suspend a client until the operation queue wakes it.
     void wait_for_news(Client& client) noexcept {
         client.wait = Wait::due;
         ++client.turn;
@@ -305,17 +304,17 @@ class ClientLoop : public LoopThread {
 
     [[nodiscard]] bool has_queue_news() const noexcept { return _queue != nullptr && _queue->has_news(); }
 
-    /// Continue the clients that have waited for their key, and those that have waited for Python.
+    /// Resume the clients that waited for an earlier operation on their key, or for Python to fill the queue.
     [[gnu::noinline]] void use_queue_news() {
         const std::vector<std::uint32_t> in_turn = _queue->take_news();
-        if (_told_stop) {  // `end_waiting` has ended them
+        if (_told_stop) {  // `end_waiting` has ended these clients
             return;
         }
         for (const std::uint32_t index : in_turn) {
             --_waiting_due;
             begin(index, loop::now_ns());
         }
-        for (std::size_t left = _idle.size(); left != 0 && _idle.size() == left; --left) {  // until one finds nothing
+        for (std::size_t left = _idle.size(); left != 0 && _idle.size() == left; --left) {  // until the queue is empty
             const std::uint32_t index = _idle.back();
             _idle.pop_back();
             --_waiting_due;
@@ -343,7 +342,7 @@ class ClientLoop : public LoopThread {
             std::int64_t start = now;
             if (_plan.paced && !is_stopped(now)) {
                 client.intended_ns = has_recorded_times() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
-                // After many dropped operations, one begins, so that the pass ends.
+                // Start an operation after many drops, so that the pass cannot last forever.
                 start = dropped < kMostDropped ? start_ns(head, client.intended_ns, now) : client.intended_ns;
                 if (start == pacing::kNever) {
                     drop_late(client, now);
@@ -393,7 +392,7 @@ class ClientLoop : public LoopThread {
         self().begin_operation(client, index, now);
     }
 
-    /// The phase has stopped before the client's operation, or its retry, could begin.
+    /// End a client whose operation or retry had not started when the phase stopped.
     void never_begun(Client& client) {
         if (const auto failed = client.failed_attempts) {
             record_outcome(client, failed->outcome, failed->error, failed->detail, loop::now_ns());
@@ -407,7 +406,7 @@ class ClientLoop : public LoopThread {
 
     // ---- ending operations
 
-    /// Only an insert may be applied twice, because it stores the same record again.
+    /// Whether to retry after an error. Only inserts are idempotent, so only they are retried after an unknown outcome.
     [[nodiscard]] bool should_retry(const Client& client, Outcome outcome, std::string_view error,
                                     std::int64_t now) const {
         const auto& transient = _has_succeeded ? _plan.transient : _plan.transient_from_start;
@@ -416,7 +415,7 @@ class ClientLoop : public LoopThread {
                std::find(transient.begin(), transient.end(), error) != transient.end();
     }
 
-    /// The client waits as for an operation that is not yet due.
+    /// Record a failed attempt, and schedule the retry after a backoff with jitter.
     [[gnu::noinline]] void schedule_retry(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
                                           std::string_view detail, std::int64_t now) {
         if (client.failed_attempts == nullptr) {
@@ -459,7 +458,7 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    /// Like `acknowledge`, for each row of a batch.
+    /// Report the outcome of each inserted row to the key generator.
     void acknowledge_all(const Client& client, Outcome outcome) {
         if (client.batch == nullptr) {
             acknowledge(client.op, outcome == Outcome::ok);
@@ -486,8 +485,8 @@ class ClientLoop : public LoopThread {
     std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
     std::uint64_t _waiting_due = 0;
     bool _has_succeeded = false;
-    OperationQueue::Reader* _queue = nullptr;  ///< null: the clients draw
-    std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to draw
+    OperationQueue::Reader* _queue = nullptr;  ///< null if the engine generates the operations
+    std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to fill the queue
 };
 
 }  // namespace ycsbpy::engine

@@ -1,5 +1,5 @@
-// Keeps the operations on each key in their order, by the rule of `ycsbpy/workload/key_order.py`: a write waits for all
-// earlier operations on its key, and a read for all earlier writes. The caller locks.
+// Preserves the order of operations on each key, like `ycsbpy/workload/key_order.py`: a write waits for all earlier
+// operations on its key, and a read for all earlier writes. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,10 @@
 
 namespace ycsbpy::engine {
 
-/// `Waiter` names a client. Keys are hashes, so two keys may share a queue, which only makes an operation wait.
+/// A queue of operations for each key hash. A collision only causes a needless wait. `Waiter` identifies a client.
 template <class Waiter>
 class KeyOrder {
-    /// One write, or reads that follow each other.
+    /// Operations that may run concurrently: one write, or consecutive reads.
     struct Turn {
         bool reads;
         bool has_begun;
@@ -21,7 +21,7 @@ class KeyOrder {
     };
 
   public:
-    /// Where one operation is in the queue of its key.
+    /// An operation's position in the queue of its key.
     struct Place {
         std::uint64_t key = 0;
         Turn* turn = nullptr;  ///< null: in no queue
@@ -39,10 +39,10 @@ class KeyOrder {
 
     [[nodiscard]] static bool may_begin(const Place& place) noexcept { return place.turn->has_begun; }
 
-    /// Let `leave` wake a client whose operation may not begin yet.
+    /// Register a blocked client, which `leave` wakes when its operation may start.
     static void wait(const Place& place, const Waiter& waiter) { place.turn->waiters.push_back(waiter); }
 
-    /// End an operation, whether it ran or not. Calls `wake(waiter)` for each client whose turn this begins.
+    /// Remove a finished or skipped operation. Calls `wake(waiter)` for each client that this unblocks.
     template <class Wake>
     void leave(Place& place, Wake&& wake) {
         Turn* const turn = place.turn;

@@ -1,4 +1,4 @@
-// One thread of an engine, as other threads see it: what it has counted, and how it is started.
+// The interface through which other threads start an engine thread and read its counters.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +43,7 @@ class LoopThread {
     [[nodiscard]] const Violations& violations() const noexcept { return _violations; }
     [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
     [[nodiscard]] std::int64_t worst_lag_ns() const noexcept { return _worst_lag_ns; }
-    /// Available when the thread has ended.
+    /// The thread's CPU usage, which is available after the thread has ended.
     [[nodiscard]] const ThreadLoad& load() const noexcept { return _load; }
 
   protected:

@@ -1,5 +1,5 @@
-// Operations that Python has drawn, with their keys and values. Python fills a block, and hands it to the engine, whose
-// threads read each operation once, in order.
+// A block of operations generated in Python, with their keys and values. Python fills the block and passes it to the
+// engine, whose threads read each operation once, in order.
 #pragma once
 
 #include <algorithm>
@@ -14,11 +14,11 @@
 
 namespace ycsbpy::engine {
 
-/// What an operation has once, even if it is a batch.
+/// The metadata of an operation, shared by all rows of a batch.
 struct OperationHead {
     std::uint64_t number = 0;
-    std::int64_t due_ns = 0;  ///< since the start of the phase, if a trace has recorded it
-    std::int64_t gap_ns = 0;  ///< since the operation before it was due, likewise
+    std::int64_t due_ns = 0;  ///< traces only: the due time since the start of the phase
+    std::int64_t gap_ns = 0;  ///< traces only: the time since the previous operation was due
     std::size_t rows = 0;
 };
 
@@ -57,7 +57,7 @@ class OperationBlock {
 
     [[nodiscard]] std::size_t operations() const noexcept { return _heads.size(); }
 
-    /// About how much memory the operations need.
+    /// The approximate memory usage in bytes.
     [[nodiscard]] std::size_t size() const noexcept {
         return _heads.size() * sizeof(OperationHead) + _rows.size() * sizeof(Row) + _values.size() * sizeof(ValuePlan) +
                _fields.size() * sizeof(std::uint32_t) + _bytes.size();
@@ -86,7 +86,7 @@ class OperationBlock {
         std::uint64_t scan_length = 0;
         std::uint64_t ttl = 0;
         std::size_t key_size = 0;
-        std::size_t bytes = 0;  ///< of the key and the values
+        std::size_t bytes = 0;  ///< total size of the key and the values
         std::uint32_t fields = 0;
         std::uint32_t values = 0;
         OpKind kind = OpKind::read;

@@ -1,7 +1,7 @@
-// The second source of a phase's operations: blocks that Python has drawn ahead (`ycsbpy/runner/look_ahead.py`).
+// The queue of operations that Python generates ahead of time (`ycsbpy/runner/look_ahead.py`).
 //
-// Each client takes one operation at a time, under a lock, so operations begin in their order on any number of threads.
-// No thread ever waits for Python: a client without an operation pauses, and its thread is woken by the next block.
+// Each client takes one operation at a time under a lock, so operations start in order on any number of threads. No
+// thread blocks on Python: a client without an operation is suspended until the next block arrives.
 #pragma once
 
 #include <algorithm>
@@ -25,11 +25,11 @@
 namespace ycsbpy::engine {
 
 struct QueueSettings {
-    std::vector<std::string> fields;  ///< the configured ones
-    std::size_t most_bytes = 0;       ///< the queue is full from this size on
+    std::vector<std::string> fields;  ///< the workload's configured field names
+    std::size_t most_bytes = 0;       ///< the size at which the queue is full
     bool blind_updates = false;
     bool keeps_key_order = false;
-    bool has_times = false;  ///< whether operations are due at the times in their heads
+    bool has_times = false;  ///< whether operations carry their own due times
 };
 
 class OperationQueue {
@@ -37,7 +37,7 @@ class OperationQueue {
     class Reader;
     enum class Taken : std::uint8_t { one, none_yet, none_left };
 
-    /// How many fields may have a number without being configured.
+    /// The maximum number of field names beyond the configured ones.
     static constexpr std::size_t kMostOtherFields = 4096;
 
     explicit OperationQueue(QueueSettings settings)
@@ -49,14 +49,14 @@ class OperationQueue {
         _outline->field_names.resize(_field_count + kMostOtherFields);
     }
 
-    /// Writes the keys and values of these operations. It draws none.
+    /// The source that copies the keys and values of queued operations into requests.
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
     [[nodiscard]] bool has_times() const noexcept { return _settings.has_times; }
 
     // ---- for Python
 
-    /// Give a further field a number; -1 if there are too many. Threads read its name only after they have taken an
-    /// operation with it, and the list never moves, so this needs no lock.
+    /// Register an extra field name and return its index, or -1 if there are too many. No lock is needed: the list
+    /// never reallocates, and threads read a name only after taking an operation that uses it.
     [[nodiscard]] std::int64_t add_field(std::string name) {
         if (_field_count == _outline->field_names.size()) {
             return -1;
@@ -65,7 +65,7 @@ class OperationQueue {
         return static_cast<std::int64_t>(_field_count++);
     }
 
-    /// Move a block into the queue. Returns since when a client has waited for it; 0 if none has.
+    /// Move a block into the queue. Returns the time at which a client first found the queue empty, or 0.
     std::int64_t put(OperationBlock& block) {
         if (block.operations() == 0) {
             return 0;
@@ -80,14 +80,14 @@ class OperationQueue {
         return std::exchange(_empty_since_ns, 0);
     }
 
-    /// No further block will come.
+    /// Signal that no more blocks will be added.
     void close() {
         const std::lock_guard lock(_mutex);
         _is_closed = true;
         wake_idle();
     }
 
-    /// If it is, `room_fd` becomes readable when a quarter of the queue is free again.
+    /// Whether the queue is full. If so, `room_fd` becomes readable when a quarter of the queue is free again.
     [[nodiscard]] bool is_full() {
         const std::lock_guard lock(_mutex);
         if (std::exchange(_was_room_announced, false)) {
@@ -98,7 +98,7 @@ class OperationQueue {
     }
     [[nodiscard]] int room_fd() const noexcept { return _room.fd(); }
 
-    /// Whether a client has asked for an operation after the last one.
+    /// Whether a client has found the queue closed and empty.
     [[nodiscard]] bool is_used_up() {
         const std::lock_guard lock(_mutex);
         return _is_used_up;
@@ -112,7 +112,7 @@ class OperationQueue {
 
     // ---- for the engine
 
-    /// The reader of one more thread. It lives as long as the queue.
+    /// Create the reader for one engine thread. The queue owns the reader.
     [[nodiscard]] Reader& add_reader(std::size_t clients) {
         const std::lock_guard lock(_mutex);
         return *_readers.emplace_back(std::make_unique<Reader>(*this, clients));
@@ -126,7 +126,7 @@ class OperationQueue {
     using Order = KeyOrder<Waiter>;
 
   public:
-    /// What one thread does with the queue.
+    /// One engine thread's handle for taking operations from the queue.
     class Reader {
       public:
         Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _places(clients) {}
@@ -152,7 +152,7 @@ class OperationQueue {
             return Taken::one;
         }
 
-        /// Whether earlier operations on the client's key are not over. If so, `take_news` names it when they are.
+        /// Whether an earlier operation on the same key blocks the client. If so, `take_news` returns the client later.
         [[nodiscard]] bool must_wait(std::uint32_t index) {
             ClientPlace& place = _places[index];
             if (!std::exchange(place.may_have_to_wait, false)) [[likely]] {
@@ -167,17 +167,17 @@ class OperationQueue {
             return true;
         }
 
-        /// Whether a client's turn has come, or `take` may no longer answer `none_yet`.
+        /// Whether a client was unblocked, or the empty queue was refilled or closed.
         [[nodiscard]] bool has_news() const noexcept { return _has_news.load(std::memory_order_acquire); }
 
-        /// Returns the clients whose turn has come.
+        /// Return the clients that are no longer blocked by an earlier operation on their key.
         [[nodiscard]] std::vector<std::uint32_t> take_news() {
             const std::lock_guard lock(_queue._mutex);
             _has_news.store(false, std::memory_order_relaxed);
             return std::exchange(_in_turn, {});
         }
 
-        /// Is given when another thread has news for this one.
+        /// The waker that other threads signal when `has_news` becomes true.
         [[nodiscard]] const loop::Nudge& nudge() const noexcept { return _nudge; }
 
       private:
@@ -232,7 +232,7 @@ class OperationQueue {
         }
     }
 
-    /// A client has found no operation.
+    /// Record that a client found the queue empty, and return whether more operations may arrive.
     [[nodiscard]] Taken lack() noexcept {
         if (_is_closed) {
             _is_used_up = true;
@@ -280,7 +280,7 @@ class OperationQueue {
     const OperationSource _source;
     loop::Nudge _room;
 
-    std::mutex _mutex;  ///< for all that follows, and for what readers tell each other
+    std::mutex _mutex;  ///< guards the members below, and the readers' wake-up state
     std::deque<OperationBlock> _blocks;
     std::size_t _bytes = 0;
     std::vector<std::unique_ptr<Reader>> _readers;

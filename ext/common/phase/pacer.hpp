@@ -1,5 +1,4 @@
-// Decides when the operations of one thread begin: when they are due, or later if they are late and do not begin at
-// once.
+// Computes the start times of one thread's operations from the schedule and the catch-up policy.
 #pragma once
 
 #include <algorithm>
@@ -17,13 +16,14 @@ class Pacer {
 
     [[nodiscard]] std::int64_t due_ns(std::uint64_t number) { return _plan.origin_ns + _schedule.due_ns(number); }
 
-    /// When an operation may begin that was due at `due`; `pacing::kNever` if it is so late that it must be dropped.
+    /// Return the start time of an operation that is due at `due`, or `pacing::kNever` if it must be dropped as too
+    /// late.
     [[nodiscard]] std::int64_t start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
         return start_after([&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); }, due,
                            now);
     }
 
-    /// The same for an operation that is due `gap()` after the last one of this engine.
+    /// Apply the catch-up policy to an operation that is due `gap()` nanoseconds after this engine's previous one.
     template <class Gap>
     [[nodiscard]] std::int64_t start_after(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
@@ -39,8 +39,8 @@ class Pacer {
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }
 
   private:
-    /// Late operations of all threads begin in the distances of the schedule, at twice the speed. What is lost by late
-    /// timers is made up for.
+    /// Return the start time of a late operation. All threads together catch up at twice the scheduled rate, and
+    /// compensate for timers that fire late.
     [[nodiscard]] std::int64_t paced(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.late_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;

@@ -1,4 +1,4 @@
-// What each engine knows about a client: its current operation, and the times of that operation.
+// The database-independent state of a client: its current operation and that operation's timestamps.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ struct FailedAttempts {
     std::size_t count = 0;
     std::int64_t first_start_ns = 0;
     Outcome outcome = Outcome::failed;  ///< `unknown` if any attempt may have been applied
-    std::string error;                  ///< of the last attempt, like `detail`
+    std::string error;                  ///< the error name of the last attempt
     std::string detail;
 };
 

@@ -20,7 +20,7 @@ namespace ycsbpy::engine {
 class LoopThread;
 class SharedPhase;
 
-/// The destructor of a derived class must `stop` and `join`, because it owns the workers.
+/// Base class of the engines. A derived class owns the workers, so its destructor must call `stop` and `join`.
 class PhaseEngine {
   public:
     PhaseEngine(const PhaseEngine&) = delete;
@@ -53,7 +53,7 @@ class PhaseEngine {
     /// Move everything recorded since the last call into `recorder`, which must have at least the plan's kinds.
     void merge_into(Recorder& recorder);
 
-    /// Like `merge_into`, for the reads and updates inside read-modify-writes.
+    /// Move the latencies of the reads and updates inside read-modify-writes into `recorder`.
     void merge_inner_into(Recorder& recorder);
 
     /// Why a thread has failed; empty if none has.
@@ -63,7 +63,7 @@ class PhaseEngine {
     /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
     PhaseEngine(const PhasePlan& plan, const OperationSource& source);
 
-    /// What one of several parts gets, if all get about the same.
+    /// Return the size of part number `part` when `all` is split evenly into `parts`.
     [[nodiscard]] static std::uint64_t share(std::uint64_t all, std::uint32_t parts, std::uint32_t part) noexcept {
         return all / parts + (part < all % parts ? 1 : 0);
     }

@@ -1,4 +1,4 @@
-// What an engine has to do in one phase, whatever the database.
+// The database-independent settings of one phase.
 #pragma once
 
 #include <algorithm>
@@ -26,7 +26,7 @@ inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::ma
 /// One number for each kind of operation.
 using KindNumbers = std::array<std::uint8_t, kOpKinds>;
 
-/// Times are nanoseconds of CLOCK_MONOTONIC.
+/// The settings of a phase. Times are nanoseconds of CLOCK_MONOTONIC.
 struct PhasePlan {
     std::uint32_t threads = 1;
     std::uint64_t clients = 1;
@@ -35,22 +35,22 @@ struct PhasePlan {
     std::uint64_t shard = 0;         ///< if several engines share the phase, this one does the operations `shard`,
     std::uint64_t shards = 1;        ///< `shard + shards`, …
     bool paced = false;              ///< whether operations are due at the times of `schedule`
-    pacing::Schedule schedule;       ///< of the operations of the whole phase, not of rows
+    pacing::Schedule schedule;       ///< due times of the whole phase's operations, not of rows
     pacing::CatchUp catch_up = pacing::CatchUp::burst;
     std::int64_t origin_ns = 0;     ///< start of the phase; `PhaseEngine::start` sets it and `deadline_ns`
     std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
     std::int64_t timeout_ns = 20'000'000'000;
     std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
     KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
-    std::uint8_t absent_as = 0;                 ///< the same for a single read of an absent key
+    std::uint8_t absent_as = 0;                 ///< the recorded kind of a single read of an absent key
 
-    OperationQueue* queue = nullptr;  ///< has the operations, if Python draws them
+    OperationQueue* queue = nullptr;  ///< null unless Python generates the operations
     SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none
     bool samples_inner = false;       ///< also record samples of the read and the update inside each read-modify-write
 
     std::vector<std::int64_t> backoff_ns;           ///< pauses before retries; the last one repeats; empty: no retries
     std::vector<std::string> transient;             ///< the errors that are retried once an operation has succeeded
-    std::vector<std::string> transient_from_start;  ///< the errors that are retried before that
+    std::vector<std::string> transient_from_start;  ///< the errors that are retried before the first success
 
     /// Number of operations of this engine. The last operation of the phase may have fewer rows.
     [[nodiscard]] std::uint64_t operations() const noexcept {

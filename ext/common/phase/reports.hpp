@@ -1,4 +1,4 @@
-// What each engine reports about a phase.
+// The result types that every engine returns for a phase.
 #pragma once
 
 #include <cstdint>

@@ -27,7 +27,7 @@ class RunningOperations {
         (client.younger == kNoClient ? _youngest : _clients[client.younger].older) = client.older;
     }
 
-    /// The operation whose time limit ends first; `kNoClient` if none is running.
+    /// The client whose operation times out first; `kNoClient` if none is running.
     [[nodiscard]] std::uint32_t oldest() const noexcept { return _oldest; }
 
   private:

@@ -1,4 +1,4 @@
-// What `dataintegrity` has found, and the words for it.
+// Counts and describes the violations that `dataintegrity` finds.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@ namespace ycsbpy::engine {
 
 inline constexpr std::string_view kNeverWritten = "there is a record that was never written";
 
-/// What is wrong if a read finds no record; empty if the run may have deleted it.
+/// Return the violation message for a missing record; empty if the workload may have deleted the record.
 [[nodiscard]] inline std::string_view missing_record(const WorkloadSpec& spec) noexcept {
     const bool deletes = spec.proportions[static_cast<std::size_t>(OpKind::remove)] > 0;
     return deletes ? "" : "the record is missing";
@@ -23,7 +23,7 @@ struct Violations {
     std::uint64_t count = 0;
     std::string first;
 
-    /// Count a problem, and describe it together with its key.
+    /// Count a violation, and return its message prefixed with the key.
     [[nodiscard]] std::string add(std::string_view key, std::string_view problem) {
         const std::string detail = std::string(key).append(": ").append(problem);
         if (count++ == 0) {

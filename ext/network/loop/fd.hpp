@@ -1,4 +1,4 @@
-// A file descriptor with an owner.
+// An RAII wrapper for file descriptors.
 #pragma once
 
 #include <sys/resource.h>

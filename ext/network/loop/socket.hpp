@@ -89,7 +89,7 @@ struct Endpoint {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
 }
 
-/// What a read or a write returns instead of a number of bytes.
+/// Status codes that reads and writes return instead of a byte count.
 inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
 
 /// Returns the number of bytes read, 0 at the end of the stream, `kNothingYet` or `kConnectionLost`.
@@ -120,7 +120,7 @@ inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
     message.msg_iov = places.data();
     message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(places.size());
     for (;;) {
-        // For a single place, `send` saves the kernel copying the message's head and its list of places.
+        // For a single buffer, `send` saves the kernel from copying the msghdr and its iovec array.
         const auto count = places.size() == 1 ? ::send(fd, places[0].iov_base, places[0].iov_len, kSendFlags)
                                               : ::sendmsg(fd, &message, kSendFlags);
         if (count >= 0) {

@@ -108,7 +108,7 @@ class Nudge {
 }
 inline constexpr int kSendFlags = MSG_NOSIGNAL | MSG_DONTWAIT;
 
-/// Let a `recv` without `MSG_DONTWAIT` block for up to `timeout_us`, which is below a second. Returns whether it will.
+/// Make a `recv` without `MSG_DONTWAIT` block for up to `timeout_us` (less than a second). Returns false on failure.
 [[nodiscard]] inline bool allow_blocking_reads(int fd, int timeout_us) noexcept {
     const timeval timeout{0, timeout_us};
     return setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 && ::fcntl(fd, F_SETFL, 0) == 0;

@@ -63,8 +63,7 @@ class Poller {
         int left = ::poll(_sockets.data(), static_cast<nfds_t>(_sockets.size()), timeout);
         std::size_t count = 0;
         for (std::size_t i = 0; left > 0 && count < room.size() && i < _sockets.size(); ++i) {
-            _next =
-                _next + 1 < _sockets.size() ? _next + 1 : 0;  // so that each socket gets its turn if `room` is short
+            _next = _next + 1 < _sockets.size() ? _next + 1 : 0;  // round-robin, in case not all events fit
             if (const auto events = static_cast<std::uint16_t>(_sockets[_next].revents); events != 0) {
                 room[count++] = {events, {_ids[_next]}};
                 --left;
@@ -79,13 +78,13 @@ class Poller {
     }
 
     std::vector<pollfd> _sockets;
-    std::vector<std::uint64_t> _ids;  ///< of each of the sockets
+    std::vector<std::uint64_t> _ids;  ///< parallel to `_sockets`
     std::size_t _next = 0;
 };
 
 namespace detail {
 
-/// Make a new descriptor non-blocking, and closed in programs that this one starts.
+/// Make a new descriptor non-blocking and close-on-exec.
 inline Fd prepared(Fd fd) noexcept {
     if (fd) {
         fcntl(fd.get(), F_SETFL, fcntl(fd.get(), F_GETFL) | O_NONBLOCK);
@@ -116,8 +115,7 @@ class Nudge {
     }
     void give() const noexcept {
         const char one = 1;
-        [[maybe_unused]] const auto ignored =
-            ::write(_in.get(), &one, sizeof one);  // if the pipe is full, it wakes too
+        [[maybe_unused]] const auto ignored = ::write(_in.get(), &one, sizeof one);  // a full pipe is readable already
     }
     void take() const noexcept {
         std::array<char, 512> given{};
@@ -161,7 +159,7 @@ inline constexpr clockid_t kMonotonic = CLOCK_UPTIME_RAW;
 inline constexpr clockid_t kMonotonic = CLOCK_MONOTONIC;
 #endif
 
-/// How long the calling thread was ready to run, but waited for a CPU. No portable call tells it.
+/// Return 0, because no portable call reports how long a thread waited for a CPU.
 [[nodiscard]] inline std::int64_t cpu_wait_ns() noexcept {
     return 0;
 }

@@ -195,7 +195,7 @@ class TlsSession {
         }
     }
 
-    /// Like `read_some`, but reads until `room` is full or no more data is available.
+    /// Read and decrypt until `room` is full or no more data is available. Returns the same values as `read_some`.
     [[nodiscard]] std::ptrdiff_t read(int fd, std::span<std::byte> room) {
         std::size_t filled = 0;
         bool is_drained = false;  // then a further system call would nearly always find nothing
@@ -225,8 +225,9 @@ class TlsSession {
         return static_cast<std::ptrdiff_t>(filled);
     }
 
-    /// Like `write_some`. Accepted data may stay in a buffer for a while; see `has_unsent`. If the connection breaks
-    /// after some data has left, this returns the size of that data, and the next call fails.
+    /// Encrypt and send data, with the return values of `write_some`. Accepted data may stay buffered; see
+    /// `has_unsent`. If the connection breaks after a partial write, this returns the bytes accepted, and the next call
+    /// fails.
     [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> places) {
         std::size_t taken = 0;
         std::size_t at = 0;  // offset in places.front()

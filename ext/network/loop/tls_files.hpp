@@ -13,14 +13,14 @@ struct TlsFiles {
     std::string key;
 };
 
-/// How much of the server's certificate must be right.
+/// How strictly the server's certificate is verified.
 enum class TlsCheck : std::uint8_t { nothing = 0, issuer = 1, name = 2 };
 
-/// The defaults are those of TiKV.
+/// TLS verification and ALPN options. The defaults suit TiKV.
 struct TlsRules {
     TlsCheck check = TlsCheck::name;
     bool is_http2 = true;   ///< the server must agree on "h2" by ALPN
-    std::string ca_folder;  ///< further authorities, as OpenSSL looks them up
+    std::string ca_folder;  ///< an OpenSSL CApath directory with more CA certificates
 };
 
 }  // namespace ycsbpy::loop

@@ -28,13 +28,13 @@ class Wire {
     [[nodiscard]] int fd() const noexcept { return _fd.get(); }
     [[nodiscard]] bool is_plain() const noexcept { return _tls == nullptr; }
 
-    /// Go on with TLS on a connection that has begun without it.
+    /// Upgrade a plaintext connection to TLS.
     void start_tls(const TlsContext& tls, const std::string& host) { _tls = std::make_unique<TlsSession>(tls, host); }
 
     /// Continue the TLS handshake. With TLS, call this after connecting until it is done.
     [[nodiscard]] TlsSession::Handshake handshake() { return _tls->handshake(_fd.get()); }
 
-    /// See `read_some` and `write_some`.
+    /// Read without blocking. Returns the same values as `read_some`.
     [[nodiscard]] std::ptrdiff_t read(std::span<std::byte> room) {
         return is_plain() ? read_some(_fd.get(), room) : _tls->read(_fd.get(), room);
     }
