@@ -1,8 +1,8 @@
-// etcd's protocol: unary gRPC calls, which share one HTTP/2 connection to a member.
+// The etcd codec: unary gRPC calls that share one HTTP/2 connection to a member.
 //
-// If the server is leaving, or refuses the token, the session takes no further call. It ends when its calls have their
-// answers, and Python makes a new connection, with a new login. Calls that etcd has not executed begin again elsewhere.
-// No PING is sent, because etcd closes idle connections for that.
+// After a GOAWAY or a rejected token, the session accepts no new calls and closes once its calls have finished. Python
+// then reconnects and logs in again. Calls that etcd has not executed are retried on another connection. The codec
+// sends no PINGs, because etcd closes idle connections that do.
 #pragma once
 
 #include <algorithm>
@@ -23,8 +23,8 @@ namespace ycsbpy::etcd {
 
 class Session final : public servers::Session {
   public:
-    /// `login` has the member's address, whether it uses TLS, the token or nothing, the milliseconds in which it must
-    /// greet, and the errors for a token that is no longer valid.
+    /// `login` holds the member's address, a TLS flag, the auth token (may be empty), the timeout for the server's
+    /// SETTINGS in milliseconds, and the error messages that indicate an expired token.
     Session(Table& table, const servers::Words& login)
         : _table(table),
           _greeting_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
@@ -73,7 +73,7 @@ class Session final : public servers::Session {
         }
     }
 
-    /// Whole frames are copied, so a stream that is reset never keeps its request.
+    /// Copy whole frames to the output, so that no reference to the request of a reset stream remains.
     void before_sending() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather(places)) {
@@ -119,7 +119,7 @@ class Session final : public servers::Session {
         http2::Buffer response;
     };
 
-    static constexpr std::uint32_t kMostRestarts = 8;  ///< of a call; each member may refuse the same old token
+    static constexpr std::uint32_t kMostRestarts = 8;  ///< per call; each member may reject the same expired token
     static constexpr std::size_t kKeptBytes = 1 << 20;
 
     /// Send the next message of a call, or end it.
@@ -204,10 +204,10 @@ class Session final : public servers::Session {
     Table& _table;
     const std::int64_t _greeting_ns;
     const servers::Words _old_token;
-    std::vector<http2::hpack::Block> _heads;  ///< for each method
+    std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
     std::deque<Stream> _streams;
     std::vector<std::size_t> _unused;
-    std::vector<std::size_t> _finished;  ///< they are concluded after the HTTP/2 connection has returned
+    std::vector<std::size_t> _finished;  ///< streams to complete after the HTTP/2 parser returns
     const char* _why_ending = nullptr;
     std::int64_t _first_tick_ns = -1;
     http2::Connection<Session> _http{http2::Role::client, http2::Config{}, *this};

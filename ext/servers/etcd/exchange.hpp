@@ -1,7 +1,7 @@
-// The requests of one call, and what their responses mean. They are those of `ycsbpy/databases/etcd/driver.py`.
+// Builds the etcd requests of one call and interprets their responses, like `ycsbpy/databases/etcd/driver.py`.
 //
-// Each record has one request. Several requests share a transaction, or several transactions one after the other. An
-// update reads all its records, and then writes those that it has found.
+// Each record needs one request. The requests of a batch are grouped into one or more consecutive transactions. An
+// update reads all its records, and then writes the ones that exist.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@ using servers::Row;
 using servers::Rows;
 using servers::Verb;
 
-/// What the exchanges of one thread share.
+/// The table settings and scratch buffers that all calls of one thread share.
 struct Table {
     explicit Table(servers::Context& context) : json(context.source().field_names()) {
         const servers::Words settings = context.ask({"settings"});
@@ -37,15 +37,15 @@ struct Table {
         no_such_key = settings.at(5);
     }
 
-    /// Valid until the next call.
+    /// Return the row's key with the table prefix. The view is valid until the next call.
     [[nodiscard]] std::string_view key_of(const Row& row) { return key.assign(prefix).append(row.key); }
 
     std::string prefix;
     std::string end;
     bool is_serializable = false;
-    std::size_t most_requests = 0;  ///< of a transaction
+    std::size_t most_requests = 0;  ///< per transaction
     std::size_t most_bytes = 0;
-    std::string no_such_key;  ///< etcd's error
+    std::string no_such_key;  ///< etcd's error message for a missing key
     servers::JsonRecord json;
     std::string key;
     std::string copy;
@@ -57,7 +57,7 @@ class Exchange {
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
-    /// Make the requests for the rows that are not settled.
+    /// Encode a request for each row that has no final outcome yet.
     void begin(Call& call) {
         _call = &call;
         _first = _end = 0;
@@ -70,7 +70,7 @@ class Exchange {
         }
     }
 
-    /// Go on to the next message. False if there is none, and so all rows are settled.
+    /// Select the requests of the next message. Returns false when all rows are finished.
     [[nodiscard]] bool advance() {
         _first = _end;
         if (_first == _requests.size()) {
@@ -104,7 +104,7 @@ class Exchange {
         }
     }
 
-    // ---- what became of the current message
+    // ---- results of the current message
 
     void answered(std::string_view response) {
         expect(has_header(response), "a response has no header");
@@ -119,7 +119,7 @@ class Exchange {
                       [&](std::string_view one) { take(_requests.items[at++].place, one); });
     }
 
-    /// `error` is the status and its message, and `message` the message alone.
+    /// Apply a server error to the current message's rows. `error` is the gRPC status name followed by `message`.
     void refused(std::string_view error, std::string_view message) {
         if (_call->verb == Verb::update && method() == Method::put && message == _table.no_such_key) {
             return _call->missing(_call->rows[0]);
@@ -135,8 +135,8 @@ class Exchange {
     /// Encoded requests of one method.
     struct Requests {
         struct Item {
-            std::uint32_t place;  ///< of its first row
-            std::size_t end;      ///< of its body
+            std::uint32_t place;  ///< index of the request's first row
+            std::size_t end;      ///< end offset in `bodies`
         };
 
         void restart(Method next) noexcept {
@@ -144,7 +144,7 @@ class Exchange {
             bodies.clear();
             items.clear();
         }
-        /// A body has been appended.
+        /// Register the request that was just appended to `bodies`.
         void added(std::uint32_t place) { items.push_back({place, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
@@ -164,7 +164,8 @@ class Exchange {
         return _call->verb == Verb::remove ? Method::delete_range : Method::range;
     }
 
-    /// The rows that share a request, because a transaction may put a key only once. Valid as long as `place` is.
+    /// Return the indexes of the rows that share one request, because a transaction may put a key only once. The span
+    /// may point to the argument.
     [[nodiscard]] std::span<const std::uint32_t> places_with(const std::uint32_t& place) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->with_key(_call->rows[place].key);
@@ -179,7 +180,7 @@ class Exchange {
         }
     }
 
-    /// The rows of the current message.
+    /// Call `use` for each row of the current message.
     template <class Use>
     void each_row(Use&& use) {
         for (std::size_t at = _first; at < _end; ++at) {
@@ -196,7 +197,7 @@ class Exchange {
                 append_range(out, key, _table.is_serializable);
                 break;
             case Verb::scan:
-                if (row.op->scan_length == 0) {  // etcd would take it for no limit
+                if (row.op->scan_length == 0) {  // in etcd, a limit of 0 means unlimited
                     return _call->missing(row);
                 }
                 append_range(out, key, _table.is_serializable, _table.end, row.op->scan_length);
@@ -269,7 +270,7 @@ class Exchange {
         }
     }
 
-    /// The parsed record, with the changes of all rows that have its key.
+    /// Queue a put of the parsed record, with the changes of all rows that have its key.
     void add_write(std::uint32_t place, std::string_view key) {
         std::string_view value;
         each_row_with(place, [&](const Row& row) {
@@ -289,8 +290,8 @@ class Exchange {
     Table& _table;
     Call* _call = nullptr;
     Requests _requests;
-    Requests _writes;        ///< of an update, while it reads
-    std::size_t _first = 0;  ///< the requests of the current message
+    Requests _writes;        ///< the puts that an update collects while it reads
+    std::size_t _first = 0;  ///< start of the current message's range in `_requests`
     std::size_t _end = 0;
 };
 

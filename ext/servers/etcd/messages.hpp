@@ -11,7 +11,7 @@
 
 namespace ycsbpy::etcd {
 
-/// The values are the numbers of the fields in `RequestOp` and `ResponseOp`.
+/// The methods of etcd's KV service. The values are the field numbers in `RequestOp` and `ResponseOp`.
 enum class Method : std::uint8_t { range = 1, put = 2, delete_range = 3, txn = 4 };
 
 // ---- requests
@@ -31,7 +31,7 @@ inline void append_number(std::string& out, std::uint32_t field, std::uint64_t v
     out.append(number, kvproto::write_number_field(number, field, value));
 }
 
-/// Without `end`, it asks for one key.
+/// Append a `RangeRequest`. Without `end`, it reads a single key.
 inline void append_range(std::string& out, std::string_view key, bool is_serializable, std::string_view end = {},
                          std::uint64_t limit = 0) {
     append_bytes(out, 1, key);
@@ -52,7 +52,7 @@ inline void append_delete(std::string& out, std::string_view key) {
     append_bytes(out, 1, key);
 }
 
-/// A transaction that "succeeds" if the key is missing, and otherwise puts the value.
+/// Append a transaction that puts the value only if the key exists. It reports "succeeded" if the key is missing.
 inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
     const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
     append_head(out, 1, kvproto::bytes_field_size(3, key.size()));
@@ -62,7 +62,7 @@ inline void append_put_unless_missing(std::string& out, std::string_view key, st
     append_put(out, key, value);
 }
 
-/// One request of a transaction without a condition.
+/// Append one request to an unconditional transaction.
 inline void append_to_txn(std::string& out, Method method, std::string_view request) {
     const auto field = static_cast<std::uint32_t>(method);
     append_head(out, 2, kvproto::bytes_field_size(field, request.size()));

@@ -36,13 +36,13 @@ enum class Type : std::uint8_t {
     min_key = 0xFF,
 };
 
-/// The functions throw `BadReply` if the element has another type.
+/// One BSON element. The accessors throw `BadReply` on a type mismatch.
 struct Element {
     Type type;
     std::string_view name;
     std::string_view value;  ///< without the length at its start
 
-    /// Servers write whole numbers with any of three types.
+    /// Return an integer value, which servers encode as int32, int64 or double.
     [[nodiscard]] std::int64_t number() const {
         expect(type == Type::int32 || type == Type::int64 || type == Type::real, "a number has another type");
         const std::uint64_t bits = servers::Reader(value).little_endian(value.size());
@@ -62,12 +62,12 @@ struct Element {
         return value.substr(0, value.size() - 1);
     }
 
-    /// Whether it is binary, with the generic subtype.
+    /// Whether the element is binary data of the generic subtype.
     [[nodiscard]] bool is_bytes() const noexcept { return type == Type::binary && value.front() == 0; }
     [[nodiscard]] std::string_view bytes() const noexcept { return value.substr(1); }
 };
 
-/// Takes the elements of a document or an array, one after the other. Throws `BadReply`.
+/// Iterates over the elements of a document or array. Throws `BadReply`.
 class Elements {
   public:
     Elements() = default;
@@ -123,7 +123,7 @@ class Elements {
             case Type::document:
             case Type::array:
             case Type::code_with_scope:
-                return from.bytes(from.little_endian(4) - 4);  // a smaller length becomes one that no message has
+                return from.bytes(from.little_endian(4) - 4);  // a length below 4 wraps around and is rejected
             case Type::pattern:
                 from.text();
                 return from.text();
@@ -134,12 +134,12 @@ class Elements {
     servers::Reader _left{{}};
 };
 
-/// Writes elements. `begin` and `open` return the place that `close` needs.
+/// Encodes BSON elements. `begin` and `open` return the offset to pass to `close`.
 class Writer {
   public:
     explicit Writer(servers::Output& out) noexcept : _out(out) {}
 
-    /// Leave room for a length that counts itself and what follows.
+    /// Reserve a length prefix, and return its offset.
     [[nodiscard]] std::size_t begin() {
         _out.little_endian(0, 4);
         return _out.size() - 4;
@@ -173,7 +173,7 @@ class Writer {
         _out.little_endian(value, 8);
     }
 
-    /// Return where the caller must write the bytes.
+    /// Append a binary element, and return the buffer that the caller must fill.
     [[nodiscard]] char* binary(std::string_view name, std::size_t size) {
         head(Type::binary, name);
         _out.little_endian(size, 5);  // with the subtype 0

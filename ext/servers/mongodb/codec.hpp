@@ -1,7 +1,7 @@
-// MongoDB in the engine. A connection has one call at a time, and a call one command at a time.
+// The MongoDB codec. A connection runs one call at a time, and a call one command at a time.
 //
-// Most calls are one command. More follow for a result or a batch above 16 MB, for inserts of records that exist, and
-// for a batch of updates that has missed some records, because the server only counts them.
+// Most calls need one command. More are needed for a result or batch above 16 MB, for inserts of existing records, and
+// to find out which records a batch of updates missed, because the server returns only a count.
 #pragma once
 
 #include <algorithm>
@@ -96,7 +96,7 @@ class Session final : public servers::Session {
         each_row(records, [this](Row& row) { _call->missing(row); });
     }
 
-    /// `native.py` reads the code.
+    /// Apply a server error to these records. `native.py` parses the error code that is built here.
     void refused(Records records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
         each_row(records, [&](Row& row) { _call->refused({&row, 1}, code, error.message); });
@@ -214,7 +214,7 @@ class Session final : public servers::Session {
         write_next();
     }
 
-    /// Settle the statements with an error, and sort the others into `_accepted` and `_existing`.
+    /// Fail the statements that have an error, and sort the others into `_accepted` and `_existing`.
     void take_write_errors() {
         _errors.assign(_sent.size(), nullptr);
         for (const Error& error : _reply.write_errors) {

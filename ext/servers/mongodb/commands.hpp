@@ -18,12 +18,12 @@ namespace ycsbpy::mongodb {
 using servers::Call;
 using servers::Row;
 
-/// Places of rows in a call. No two have the same key: the first row with a key stands for the others.
+/// Indexes of a call's rows with distinct keys. The first row with a key represents its duplicates.
 using Records = std::span<const std::uint32_t>;
 
 enum class Write : std::uint8_t { insert, replace, update, remove };
 
-/// What Python's login returns. The options are encoded elements, such as the write concern.
+/// The collection and command options from Python's login. Options, such as the write concern, are encoded as BSON.
 struct Target {
     explicit Target(const servers::Words& login)
         : table(login.at(0)),
@@ -44,7 +44,7 @@ class Commands {
     Commands(const std::vector<std::string>& fields, const servers::Words& login, servers::Output& out)
         : _fields(fields), _target(login), _out(out), _bson(out) {}
 
-    /// The number of the last command, which its reply repeats.
+    /// The request ID of the last command, which the reply must echo.
     [[nodiscard]] std::uint32_t number() const noexcept { return _number; }
 
     void read_one(const Call& call) {
@@ -86,7 +86,7 @@ class Commands {
         end({});
     }
 
-    /// Write a statement for as many of the records as a command can have, at least one. Return how many these are.
+    /// Encode a write command for as many records as fit, at least one. Returns their number.
     [[nodiscard]] std::size_t write(Write kind, Call& call, Records records) {
         begin(names_of(kind).command);
         _bson.boolean("ordered", false);
@@ -135,7 +135,7 @@ class Commands {
     void begin_message() {
         _number = _number % 0x7FFF'FFFF + 1;
         _message = _bson.begin();
-        _out.little_endian(_number, 8);  // it answers nothing
+        _out.little_endian(_number, 8);  // requestID, and responseTo = 0
         _out.little_endian(kOpMsg, 8);   // without flags
         _out.byte(0);                    // the body
         _body = _bson.begin();
@@ -154,7 +154,7 @@ class Commands {
         _bson.set_length(_message);
     }
 
-    /// After a full batch, the server would keep the cursor open.
+    /// Finish a find command. The batch size exceeds the limit, because a full batch would leave the cursor open.
     void end_query(std::uint64_t count) {
         _bson.int64("limit", count);
         _bson.int64("batchSize", count + 1);
@@ -184,7 +184,7 @@ class Commands {
         _bson.close(place);
     }
 
-    /// The fields that any row reads.
+    /// Write a projection of all fields that any row reads.
     void projection(const Call& call) {
         if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
@@ -202,7 +202,8 @@ class Commands {
         _bson.close(place);
     }
 
-    /// The statements of a command have no order. So the last insert of a key wins, and its updates are merged.
+    /// Collect the values to write for a key. Commands are unordered, so duplicates are resolved here: the last insert
+    /// wins, and updates are merged.
     void collect_values(Write kind, Call& call, std::string_view key) {
         _values.clear();
         for (const std::uint32_t place : call.with_key(key)) {

@@ -1,4 +1,4 @@
-// Reads the reply to a command (OP_MSG). All of it is checked before any of it counts.
+// Parses the reply to a command (OP_MSG). The whole reply is validated before any of it is used.
 #pragma once
 
 #include <cstddef>
@@ -53,7 +53,7 @@ class Found {
         expect(key.data() != nullptr, "a document has no string as its _id");
     }
 
-    /// The search begins behind the last field that was asked for, because fields are mostly in order.
+    /// Return the value of a binary field. The search resumes after the previous match, as fields are mostly in order.
     [[nodiscard]] std::optional<std::string_view> value(std::string_view name) {
         for (int round = 0; round < 2; ++round) {
             while (!_left.empty()) {
@@ -74,7 +74,7 @@ class Found {
     Elements _left;
 };
 
-/// Refers to the bytes of the message.
+/// A parsed reply. Its views point into the message buffer.
 class Reply {
   public:
     /// Read the message at the front of `bytes` and return its size; 0 if it is not whole yet. Throws `BadReply`.
@@ -100,7 +100,7 @@ class Reply {
         return size;
     }
 
-    std::optional<Error> error;  ///< of the whole command
+    std::optional<Error> error;  ///< set if the whole command failed
 
     std::int64_t count = -1;  ///< the records that a write has found or inserted
     std::vector<Error> write_errors;

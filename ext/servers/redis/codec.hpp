@@ -14,7 +14,7 @@ class Codec final : public servers::Codec {
     explicit Codec(servers::Context& context)
         : _common(context, context.ask({"settings"})), _json(context.source().field_names()) {}
 
-    /// `login` has the number of the pool.
+    /// Create a session for the configured record layout. `login` holds the pool's index.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::number(login.at(0)));
         if (_common.is_hash) {

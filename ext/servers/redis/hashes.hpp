@@ -1,4 +1,4 @@
-// Records as hashes. `ycsbpy/databases/redis/hashes.py` has the same commands, and says why they are needed.
+// Stores records as Redis hashes. `ycsbpy/databases/redis/hashes.py` sends the same commands, and explains them.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +16,7 @@
 
 namespace ycsbpy::redis {
 
-/// What the last writes of a thread have shown about the table.
+/// Hints about the table's contents, derived from one thread's recent writes.
 struct HashTable {
     bool expects_old = true;
     bool has_partial_records = false;
@@ -202,7 +202,7 @@ class HashSession final : public Session {
         }
     }
 
-    /// Whether a later row of the batch has the same key. That one decides which fields stay.
+    /// Whether a later row of the batch has the same key, and so determines which fields remain.
     [[nodiscard]] static bool is_inserted_again(Call& call, const Row& row) {
         return &row != &call.rows[call.with_key(row.key).back()];
     }
@@ -263,7 +263,7 @@ class HashSession final : public Session {
     }
 
     void refuse(const Sent& sent, std::string_view code, std::string_view message) override {
-        if (sent.step == Step::names && sent.has_names && !_was_old) {  // the user need not have the right to HKEYS
+        if (sent.step == Step::names && sent.has_names && !_was_old) {  // the user may lack permission for HKEYS
             return sent.call->done(*sent.row);
         }
         if (!is_half_done(sent)) {
@@ -280,9 +280,9 @@ class HashSession final : public Session {
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 
     HashTable& _table;
-    const std::vector<std::string>& _names;  ///< of the fields, by their numbers
+    const std::vector<std::string>& _names;  ///< field names by index
     std::size_t _configured;                 ///< how many fields a whole record has
-    bool _was_old = false;                   ///< the answer to the HSET whose HKEYS is answered next
+    bool _was_old = false;                   ///< whether the HSET before the next HKEYS found existing fields
 };
 
 }  // namespace ycsbpy::redis

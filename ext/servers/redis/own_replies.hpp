@@ -1,6 +1,6 @@
-// Reads the replies to a user's own commands, which can be nested and of any size. It does no I/O.
+// Parses the replies to a scenario's Redis commands, which can be nested and of any size. It does no I/O.
 //
-// Values are taken one by one as they arrive, so no byte of a long array is parsed twice.
+// Values are consumed as they arrive, so no byte of a long array is parsed twice.
 #pragma once
 
 #include <charconv>
@@ -14,29 +14,29 @@
 
 namespace ycsbpy::redis {
 
-/// After an exception, it is only destroyed.
+/// An incremental RESP2 parser. It must not be used after it has thrown.
 class OwnReplies {
   public:
     static constexpr std::size_t kDeepest = 64;
-    /// What Python needs for a value beside its text, roughly.
+    /// The approximate memory overhead of one value in Python.
     static constexpr std::size_t kBytesOfValue = 32;
 
-    /// The values from one `begin_result` to the next may have so many bytes.
+    /// The size limit for all values between two calls of `begin_result`.
     std::size_t most_bytes = 0;
 
-    // -- the value that was taken last
+    // -- the most recently parsed value
     Reply::Kind kind = Reply::Kind::nil;
-    std::string_view text;    ///< of a status, an error or a text; a view of the bytes that were given
+    std::string_view text;    ///< a status, error or bulk string; points into the input
     std::int64_t number = 0;  ///< an integer, or the length of an array, whose items are the next values
-    std::size_t depth = 0;    ///< how many arrays are around it
+    std::size_t depth = 0;    ///< the number of enclosing arrays
 
     void begin_result() noexcept { _bytes = 0; }
 
     /// Whether the last value has ended a reply.
     [[nodiscard]] bool has_ended() const noexcept { return _missing.empty(); }
 
-    /// Take one value from the front of `bytes`. Returns false, and takes nothing, if its end is still missing. Throws
-    /// `BadReply`, and `std::overflow_error` if the result is too large.
+    /// Consume one value from the front of `bytes`. Returns false and consumes nothing if the value is incomplete.
+    /// Throws `BadReply`, or `std::overflow_error` if the result is too large.
     [[nodiscard]] bool take(std::string_view& bytes) {
         const bool is_number = bytes.starts_with(':') || bytes.starts_with('*');
         if (!(is_number ? take_number(bytes) : take_text(bytes))) {

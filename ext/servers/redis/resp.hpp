@@ -1,4 +1,4 @@
-// Redis's protocol, RESP2: the parts of a command, and the replies that the commands for records can get.
+// Encodes commands and parses replies in RESP2, as far as record operations need it.
 #pragma once
 
 #include <charconv>
@@ -15,7 +15,7 @@ namespace ycsbpy::redis {
 using servers::expect;
 using servers::Output;
 
-/// `*` and the number of a command's words, or `$` and the length of a word.
+/// Write an array header (`*` and a count) or a bulk string header (`$` and a length).
 inline void write_head(Output& out, char sign, std::size_t number) {
     char head[24] = {sign};
     char* const end = std::to_chars(head + 1, head + 21, number).ptr;
@@ -23,7 +23,7 @@ inline void write_head(Output& out, char sign, std::size_t number) {
     out.bytes({head, static_cast<std::size_t>(end + 2 - head)});
 }
 
-/// Append a word, and return the place of its bytes, which the caller must write.
+/// Append a bulk string, and return the buffer that the caller must fill.
 [[nodiscard]] inline char* word_room(Output& out, std::size_t size) {
     write_head(out, '$', size);
     char* const room = out.room(size + 2);
@@ -35,18 +35,18 @@ inline void write_word(Output& out, std::string_view word) {
     word.copy(word_room(out, word.size()), word.size());
 }
 
-/// Its texts are views of the bytes that were parsed.
+/// A parsed reply without nested arrays. Its strings point into the input.
 class Reply {
   public:
     enum class Kind : char { status = '+', error = '-', integer = ':', text = '$', array = '*', nil = '_' };
 
     Kind kind = Kind::nil;
-    std::string_view text;                ///< of a status, an error or a text
-    std::vector<std::string_view> items;  ///< of an array, which holds only texts and nils
+    std::string_view text;                ///< a status, error or bulk string
+    std::vector<std::string_view> items;  ///< array items: bulk strings and nils
 
     [[nodiscard]] static bool is_nil(std::string_view item) noexcept { return item.data() == nullptr; }
 
-    /// Take one reply from the front of `bytes`. Returns false, and takes nothing, if its end is still missing.
+    /// Consume one reply from the front of `bytes`. Returns false and consumes nothing if the reply is incomplete.
     [[nodiscard]] bool take(std::string_view& bytes) {
         _left = bytes;
         if (_left.empty() || !take_value()) {
@@ -56,7 +56,7 @@ class Reply {
         return true;
     }
 
-    /// The reply must be an integer up to `most`.
+    /// Return an integer reply. Throws `BadReply` unless it is between 0 and `most`.
     [[nodiscard]] std::size_t count(std::size_t most) const {
         expect(kind == Kind::integer && _number >= 0 && static_cast<std::size_t>(_number) <= most,
                "it is not a possible count");
@@ -101,7 +101,7 @@ class Reply {
         return true;
     }
 
-    /// The line that begins with a sign and has a number from -1 on.
+    /// Parse a line with a type byte and an integer of at least -1.
     bool take_number() {
         const bool is_negative = _left.size() > 1 && _left[1] == '-';
         const std::size_t first = is_negative ? 2 : 1;

@@ -1,4 +1,4 @@
-// What a connection to Redis does for both layouts of records: its queue of commands, errors and redirections.
+// The base of the hash and string sessions: the command pipeline, errors and cluster redirections.
 //
 // Each row of a call goes through its own steps, one command at a time. The rows of a batch share a pipeline, and so do
 // all calls on a shared connection.
@@ -21,7 +21,7 @@ using servers::Outcome;
 using servers::Row;
 using servers::Verb;
 
-/// What the sessions of a thread share. `ycsbpy/databases/redis/native.py` has the order of the settings.
+/// State shared by the sessions of one thread. `ycsbpy/databases/redis/native.py` defines the order of the settings.
 struct Common {
     Common(servers::Context& given, const servers::Words& settings)
         : context(given),
@@ -33,7 +33,7 @@ struct Common {
         slots.set(settings, 5);
     }
 
-    /// Valid until the next call.
+    /// Return the row's key with the table prefix. The view is valid until the next call.
     [[nodiscard]] std::string_view stored_key(const Row& row) { return _key.assign(prefix).append(row.key); }
 
     servers::Context& context;
@@ -59,18 +59,18 @@ enum class Step : std::uint8_t {
     // only for hashes
     exists,         ///< EXISTS after a read that has not found its field
     names,          ///< HKEYS after an insert
-    delete_others,  ///< HDEL after that
+    delete_others,  ///< HDEL of the leftover fields that HKEYS found
     undo,           ///< HDEL after an update that has added its fields
 };
 
 /// A command that waits for its reply.
 struct Sent {
-    Call* call = nullptr;  ///< none if the reply does not matter
+    Call* call = nullptr;  ///< null if the reply is ignored
     Row* row = nullptr;
     Step step = Step::none;
     std::uint8_t undos = 0;
     bool has_names = false;     ///< whether HKEYS was sent with this HSET
-    std::int64_t since_ns = 0;  ///< when `check` first saw a record that is not whole
+    std::int64_t since_ns = 0;  ///< when `check` first found an incomplete record
 };
 
 class Session : public servers::Session {
@@ -107,17 +107,17 @@ class Session : public servers::Session {
     }
 
   protected:
-    /// The step with which a row begins; none if another row of the batch brings it along.
+    /// Return a row's first step, or `none` if it is handled with another row that has the same key.
     [[nodiscard]] virtual Step first_step(Call& call, const Row& row) = 0;
     /// Send the command of a step.
     virtual void send(Sent sent) = 0;
-    /// Settle the row, or send its next step. The reply is no error.
+    /// Handle a successful reply: finish the row, or send its next step.
     virtual void use(Sent sent, const Reply& reply, std::int64_t now_ns) = 0;
     /// Returns the step with which the row begins again on another node.
     [[nodiscard]] virtual Step redirected(const Sent& sent) = 0;
     virtual void refuse(const Sent& sent, std::string_view code, std::string_view message) = 0;
 
-    /// Begin a command with its name and key. `more` words must follow.
+    /// Write a command's name and key. The caller must append `more` arguments.
     void command(const Sent& sent, std::string_view name, std::size_t more = 0) {
         if ((sent.call->step & kAsking) != 0) {
             out.bytes("*1\r\n$6\r\nASKING\r\n");
@@ -131,7 +131,7 @@ class Session : public servers::Session {
         _sent.push_back(sent);
     }
 
-    /// The same for a command that changes the record.
+    /// Start a command that modifies the record, and mark the row's outcome as unknown until the reply.
     void write(const Sent& sent, std::string_view name, std::size_t more = 0) {
         Call::writing({sent.row, 1});
         command(sent, name, more);
@@ -187,7 +187,7 @@ class Session : public servers::Session {
         end_if_settled(call);
     }
 
-    /// The reply to the next command of a row no longer matters.
+    /// Ignore the reply to the next pending command of a row.
     void forget_next() noexcept {
         for (Sent& sent : _sent) {
             if (sent.call != nullptr) {

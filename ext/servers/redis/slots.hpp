@@ -1,4 +1,4 @@
-// Which pool of connections leads to the node of a key in a Redis Cluster. Python gives each node the number of a pool.
+// Maps Redis Cluster hash slots to connection pools. Python assigns one pool to each node.
 #pragma once
 
 #include <array>
@@ -17,7 +17,7 @@ class Slots {
   public:
     static constexpr std::size_t kCount = 16384;
 
-    /// If the key has a tag in braces, only that counts.
+    /// Return the hash slot of a key, or of its hash tag if it has one.
     [[nodiscard]] static std::size_t of(std::string_view key) noexcept {
         if (const std::size_t begin = key.find('{') + 1; begin != 0) {
             if (const std::size_t end = key.find('}', begin); end != std::string_view::npos && end > begin) {
@@ -31,7 +31,7 @@ class Slots {
         return crc % kCount;
     }
 
-    /// From `first` on, the words are triples: the first slot of a range, its end, and its pool.
+    /// Update the map from triples that start at index `first`: first slot, end slot (exclusive) and pool.
     void set(const servers::Words& words, std::size_t first) {
         for (std::size_t at = first; at + 3 <= words.size(); at += 3) {
             for (std::size_t slot = servers::number(words[at]), end = servers::number(words[at + 1]); slot < end;
@@ -44,8 +44,7 @@ class Slots {
 
     [[nodiscard]] std::uint32_t pool_of(std::string_view key) const noexcept { return _pools[of(key)]; }
 
-    /// The pool of the node to which an error such as `MOVED 3999 10.0.1.5:6379` sends a key; `kNoPool` for other
-    /// errors.
+    /// Return the target pool of a redirection such as `MOVED 3999 10.0.1.5:6379`; `kNoPool` for other errors.
     [[nodiscard]] std::uint32_t redirect(servers::Context& context, std::string_view error, std::string_view key,
                                          std::uint32_t from) {
         const bool has_moved = error.starts_with("MOVED ");

@@ -1,4 +1,4 @@
-// Records as strings with a JSON object. The commands are those of `ycsbpy/databases/redis/strings.py`.
+// Stores records as JSON strings, with the same commands as `ycsbpy/databases/redis/strings.py`.
 #pragma once
 
 #include <algorithm>
@@ -72,7 +72,7 @@ class StringSession final : public Session {
         }
     }
 
-    /// Update all rows with this key. Each one keeps the changes of those before it.
+    /// Apply the updates of all rows with this key in order, each on top of the previous one.
     void change(Call& call, std::string_view key, std::string_view stored) {
         std::string last;
         const auto places = call.with_key(key);
