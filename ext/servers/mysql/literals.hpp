@@ -43,7 +43,7 @@ inline void write_string(servers::Output& out, std::string_view text) {
     out.byte(')');
 }
 
-/// TiDB would store X'37' in an integer column as 55, even after _binary.
+/// Write binary data as UNHEX('…'). TiDB would store X'37' in an integer column as 55, even after _binary.
 inline void write_binary(servers::Output& out, std::string_view data) {
     static constexpr char kDigits[] = "0123456789ABCDEF";
     out.bytes("UNHEX('");
@@ -55,7 +55,7 @@ inline void write_binary(servers::Output& out, std::string_view data) {
     out.bytes("')");
 }
 
-/// Returns false for NaN and infinity, which have no literal.
+/// Write a parameter as an SQL literal. Returns false for NaN and infinity, which have no literal.
 [[nodiscard]] inline bool write_literal(servers::Output& out, const sql::Parameter& value) {
     char digits[32];
     switch (value.type) {

@@ -1,6 +1,6 @@
-// A user's own statements in the protocol of MySQL, MariaDB and TiDB. `session.hpp` describes the replies.
+// Runs a scenario's SQL statements over the MySQL protocol. `session.hpp` describes the replies.
 //
-// A statement that the server cannot prepare is sent as text, if it has no parameters.
+// A statement without parameters is sent as text if the server cannot prepare it.
 #pragma once
 
 #include <algorithm>
@@ -60,14 +60,14 @@ class OwnStatements final : public sql::StatementCodec {
 
     static constexpr std::string_view kCannotPrepare = "1295/", kWrongArguments = "1210/HY000",
                                       kTooManyPrepared = "1461/";
-    static constexpr std::uint64_t kOutParameters = 0x1000;  ///< in the status of a result
+    static constexpr std::uint64_t kOutParameters = 0x1000;  ///< a server status flag
     static constexpr std::uint8_t kNullText = 0xFB;
     static constexpr std::uint64_t kMostColumns = 0xFFFF;
 
     // ---- requests
 
-    /// Once a parameter was a number, MySQL converts all its later values to numbers. So values of other types get a
-    /// statement of their own. NULL fits all types.
+    /// Find the prepared statement for the current parameter types. Each combination needs its own, because once a
+    /// parameter was a number, MySQL converts its later values to numbers. NULL matches any type.
     [[nodiscard]] const sql::PreparedStatements::Entry* find_for_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);
@@ -118,7 +118,7 @@ class OwnStatements final : public sql::StatementCodec {
         const std::size_t start = Packets::begin_request(out, kExecute);
         out.little_endian(prepared.handle, 4);
         out.byte(0);              // no cursor
-        out.little_endian(1, 4);  // once
+        out.little_endian(1, 4);  // iteration count
         if (!parameters.empty()) {
             write_parameters();
         }
@@ -190,7 +190,7 @@ class OwnStatements final : public sql::StatementCodec {
             return send_as_text();
         }
         if (_next == Next::prepared && code.starts_with(kTooManyPrepared) && !_prepared.empty()) {
-            _prepared.halve();  // the limit is for all connections together, so others need room too
+            _prepared.halve();  // all connections share the server's limit
             return prepare();
         }
         refused(std::move(code), reader.rest());
@@ -251,7 +251,7 @@ class OwnStatements final : public sql::StatementCodec {
         ended(reader.little_endian(2));
     }
 
-    /// A procedure can have several results, and the reply is the last one with columns.
+    /// Start a result set. If a procedure returns several, the reply keeps the last one with columns.
     void result_begins(Reader reader) {
         reply.clear();
         _columns.clear();
@@ -298,13 +298,13 @@ class OwnStatements final : public sql::StatementCodec {
     Packets _packets;
     sql::PreparedStatements _prepared;
     Next _next = Next::nothing;
-    std::string_view _text;                 ///< of the current statement
-    std::string _key;                       ///< of the current statement among the prepared ones
-    bool _has_out_parameters = false;       ///< whether the current result has those of a procedure
+    std::string_view _text;                 ///< the current statement's SQL
+    std::string _key;                       ///< the current statement's cache key
+    bool _has_out_parameters = false;       ///< whether the current result holds a procedure's OUT parameters
     bool _is_text = false;                  ///< whether the rows come as text
     sql::PreparedStatements::Entry _new{};  ///< the statement that is being prepared
     std::uint64_t _prepared_columns = 0;
-    std::uint64_t _definitions = 0;  ///< that are still to come
+    std::uint64_t _definitions = 0;  ///< column or parameter definitions still expected
     std::vector<Column> _columns;
 };
 

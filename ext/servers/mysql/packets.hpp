@@ -1,4 +1,4 @@
-// The frame of MySQL's messages, for the built-in workloads and for users' own statements.
+// MySQL packet framing, shared by the built-in workloads and scenario statements.
 #pragma once
 
 #include <algorithm>
@@ -21,7 +21,7 @@ inline constexpr std::uint8_t kQuit = 0x01, kQuery = 0x03, kPrepare = 0x16, kExe
 inline constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
 inline constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
 
-/// Divides requests into packets, and joins those of replies.
+/// Splits requests into packets, and reassembles replies from packets.
 class Packets {
   public:
     [[nodiscard]] static std::size_t begin_request(Output& out, std::uint8_t command) {
@@ -31,7 +31,7 @@ class Packets {
         return start;
     }
 
-    /// Divide the message into packets, from the last to the first.
+    /// Finish a request by splitting it into packets in place, from the last to the first.
     void end_request(Output& out, std::size_t start) {
         const std::size_t size = out.size() - start - kHeader;
         const std::size_t last = size / kFullPacket;
@@ -47,22 +47,22 @@ class Packets {
         _sequence = static_cast<std::uint8_t>(last + 1);
     }
 
-    /// A request that consists of a command and a text.
+    /// Write a request that consists of a command byte and a text.
     void request(Output& out, std::uint8_t command, std::string_view text = {}) {
         const std::size_t start = begin_request(out, command);
         out.bytes(text);
         end_request(out, start);
     }
 
-    /// This request has no reply.
+    /// Write COM_STMT_CLOSE, which has no reply.
     void close_statement(Output& out, std::uint32_t handle) {
         const std::size_t start = begin_request(out, kClose);
         out.little_endian(handle, 4);
         end_request(out, start);
     }
 
-    /// Call `use(reader)` for each message that ends in the whole packets at the front of `bytes`, and return the size
-    /// of these. A message may have `longest` bytes.
+    /// Call `use(reader)` for each complete message in `bytes`, and return the bytes consumed. `longest` limits the
+    /// size of a message.
     template <class Use>
     [[nodiscard]] std::size_t each_message(std::string_view bytes, std::uint64_t longest, Use&& use) {
         Reader packets(bytes);
@@ -85,7 +85,7 @@ class Packets {
 
     template <class Use>
     void packet(std::string_view payload, std::uint8_t sequence, std::uint64_t longest, Use& use) {
-        // A server that ends the connection does not count its last packet.
+        // The error packet with which a server closes the connection may be out of sequence.
         const bool is_error = _long.empty() && payload.starts_with(static_cast<char>(kError));
         expect(is_error || sequence == _sequence, "packets are out of order");
         ++_sequence;
@@ -99,7 +99,7 @@ class Packets {
         }
     }
 
-    std::uint8_t _sequence = 0;  ///< of the next packet
+    std::uint8_t _sequence = 0;  ///< the next packet's expected sequence number
     std::string _long;           ///< the first packets of a long message
 };
 
@@ -125,14 +125,14 @@ inline std::uint64_t read_length(Reader& reader) {
     return reader.little_endian(first == 0xFE ? 8 : first - 0xFAU);
 }
 
-/// Read the message that ends a list, and return the server's status.
+/// Parse an EOF packet, and return the server's status flags.
 inline std::uint64_t read_eof(Reader reader) {
     expect(reader.rest().size() == 5 && reader.byte() == kEof, "a list does not end");
     reader.bytes(2);  // warnings
     return reader.little_endian(2);
 }
 
-/// The number of an error, a slash, and its SQLSTATE. The error's text is left in the reader.
+/// Parse an error packet's code as "NUMBER/SQLSTATE". The message remains in the reader.
 [[nodiscard]] inline std::string read_error_code(Reader& reader) {
     reader.byte();
     std::string code = std::to_string(reader.little_endian(2)) + "/";

@@ -51,7 +51,7 @@ class Session final : public sql::SqlSession {
         const std::size_t start = Packets::begin_request(out, kExecute);
         out.little_endian(prepared->handle, 4);
         out.byte(0);                           // no cursor
-        out.little_endian(1, 4);               // once
+        out.little_endian(1, 4);               // iteration count
         const std::size_t nulls = out.size();  // a bit for each parameter
         std::memset(out.room((parameters + 7) / 8), 0, (parameters + 7) / 8);
         out.byte(1);  // the types follow
@@ -137,7 +137,7 @@ class Session final : public sql::SqlSession {
         finished(matched);
     }
 
-    /// It ends with the type, the flags, the decimals and two zeros.
+    /// Check the type in a column definition, which ends with the type, flags, decimals and two zero bytes.
     void definition(Reader reader) {
         expect(reader.rest().size() >= 19, "a column's definition is too short");
         const auto type = static_cast<std::uint8_t>(reader.rest()[reader.rest().size() - 6]);
@@ -175,9 +175,9 @@ class Session final : public sql::SqlSession {
 
     Packets _packets;
     Next _next = Next::nothing;
-    std::uint32_t _handle = 0;  ///< of the statement that is being prepared
+    std::uint32_t _handle = 0;  ///< the ID of the statement being prepared
     std::uint64_t _prepared_columns = 0;
-    std::uint64_t _definitions = 0;  ///< that are still to come
+    std::uint64_t _definitions = 0;  ///< column or parameter definitions still expected
 };
 
 }  // namespace ycsbpy::mysql

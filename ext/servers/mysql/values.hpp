@@ -1,4 +1,4 @@
-// Turns the values of MySQL's rows into those that PostgreSQL would give. Dates and times become text.
+// Decodes MySQL column values into the same types as the PostgreSQL codec. Dates and times become text.
 #pragma once
 
 #include <bit>
@@ -15,17 +15,17 @@
 
 namespace ycsbpy::mysql {
 
-/// The protocol's numbers for types.
+/// MySQL's column type codes.
 namespace type {
 inline constexpr std::uint8_t kOldDecimal = 0, kTiny = 1, kShort = 2, kLong = 3, kFloat = 4, kDouble = 5, kNull = 6;
 inline constexpr std::uint8_t kTimestamp = 7, kLongLong = 8, kMedium = 9, kDate = 10, kTime = 11, kDateTime = 12;
 inline constexpr std::uint8_t kYear = 13, kJson = 245, kDecimal = 246, kBlob = 252, kVarString = 253;
 }  // namespace type
 
-/// What the definition of a column says about its values.
+/// Decodes the values of one result column.
 class Column {
   public:
-    /// A definition ends with the character set, the length, the type, the flags, the decimals and two zeros.
+    /// Parse a column definition, which ends with the character set, length, type, flags, decimals and two zero bytes.
     explicit Column(Reader definition) {
         static constexpr std::uint64_t kBinaryCharacters = 63, kUnsigned = 32;
         expect(definition.rest().size() >= 19, "a column's definition is too short");
@@ -37,7 +37,7 @@ class Column {
         _is_boolean = _type == type::kTiny && length == 1;
     }
 
-    /// Read a value in the form that prepared statements return.
+    /// Decode a value of the binary protocol, and add it to the reply.
     void add_binary(Reader& row, sql::Reply& reply) const {
         switch (_type) {
             case type::kTiny:
@@ -65,7 +65,7 @@ class Column {
         }
     }
 
-    /// Add a value that has come as text. The result is the same as from the binary form.
+    /// Decode a value of the text protocol. The result equals that of `add_binary`.
     void add_text(std::string_view text, sql::Reply& reply) const {
         if (_is_boolean && (text == "0" || text == "1")) {
             return reply.add_integer(sql::Type::boolean, text == "1");
@@ -107,13 +107,13 @@ class Column {
         reply.add_integer(is_boolean ? sql::Type::boolean : sql::Type::integer, value);
     }
 
-    /// By its shortest digits, so that 0.1 stays 0.1.
+    /// Add a FLOAT as its shortest decimal text, so that 0.1 stays 0.1.
     static void add_float(float value, sql::Reply& reply) {
         char digits[32];
         reply.add_data(sql::Type::real_text, sql::number_text(value, digits));
     }
 
-    /// The server leaves out the last parts of a date or a time if they are zero.
+    /// Read the next component of a date or time. The server omits trailing components that are zero.
     static unsigned next_part(Reader& parts, std::size_t size) {
         return parts.empty() ? 0 : static_cast<unsigned>(parts.little_endian(size));
     }
@@ -139,7 +139,7 @@ class Column {
         return std::string(without_trailing_zeros(digits));
     }
 
-    /// Shorten the fraction of a time's seconds.
+    /// Strip trailing zeros from fractional seconds.
     [[nodiscard]] static std::string_view without_trailing_zeros(std::string_view time) {
         if (time.find('.') == time.npos) {
             return time;

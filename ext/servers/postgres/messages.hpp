@@ -1,4 +1,4 @@
-// The frame of PostgreSQL's messages, for the built-in workloads and for users' own statements.
+// PostgreSQL message framing, shared by the built-in workloads and scenario statements.
 #pragma once
 
 #include <charconv>
@@ -52,7 +52,7 @@ inline void empty_message(Output& out, char type) {
     end_message(out, begin_message(out, type));
 }
 
-/// The name of a prepared statement. Without a prefix, it is the unnamed one.
+/// Write the name of a prepared statement. An empty prefix selects the unnamed statement.
 inline void write_name(Output& out, std::string_view prefix, std::uint32_t handle) {
     if (!prefix.empty()) {
         char digits[16];
@@ -92,14 +92,14 @@ struct Error {
             error.code.append(value);
         } else if (field == 'M') {
             error.text = value;
-        } else if (field == 'S' || field == 'V') {  // the first can be translated, and poolers send only that
+        } else if (field == 'S' || field == 'V') {  // severity: S may be localised, but poolers omit V
             error.is_fatal = error.is_fatal || value == "FATAL" || value == "PANIC";
         }
     }
     return error;
 }
 
-/// Whether an error says that the table has other columns now, or that the server has forgotten the statement.
+/// Whether an error invalidates a prepared statement: its result columns have changed, or it no longer exists.
 [[nodiscard]] inline bool is_stale(std::string_view code) noexcept {
     return code == "0/0A000" || code == "0/26000";
 }

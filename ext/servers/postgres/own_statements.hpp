@@ -1,8 +1,8 @@
-// A user's own statements in PostgreSQL's extended query protocol, with results as text.
+// Runs a scenario's SQL statements over PostgreSQL's extended query protocol, with results in text format.
 //
-// A statement is prepared for each combination of its parameters' types.
-// ycsbpy/databases/sql/statements/postgres_types.py chooses these. A value is sent in binary form if it has its usual
-// type, and otherwise as a text for the server to read.
+// A statement is prepared once for each combination of parameter types, which
+// `ycsbpy/databases/sql/statements/postgres_types.py` chooses. A value is sent in binary format if it has its default
+// type, and otherwise as text.
 #pragma once
 
 #include <bit>
@@ -23,11 +23,11 @@ namespace ycsbpy::postgres {
 
 class OwnStatements final : public sql::StatementCodec {
   public:
-    /// `prefix` begins the names of statements. With `most_prepared` 0, the text is sent with each call.
+    /// `prefix` starts each statement name. If `most_prepared` is 0, the SQL text is sent with every call.
     OwnStatements(std::string prefix, std::size_t most_prepared)
         : _prefix(std::move(prefix)), _prepared(most_prepared) {}
 
-    /// If a statement with the `id` 0 has a parameter, that is the data of a COPY.
+    /// Write the request for a statement. `id` 0 selects a simple query, whose only parameter, if any, is COPY data.
     void send(std::uint64_t id, std::string_view text) override {
         begin_statement();
         if (id == 0) {
@@ -165,7 +165,7 @@ class OwnStatements final : public sql::StatementCodec {
         _next = Next::parsed;
     }
 
-    /// `what` is S for the statement, and P for the portal.
+    /// Write a Describe message for the unnamed statement (S) or portal (P).
     void describe_unnamed(char what) {
         const std::size_t start = begin_message(out, 'D');
         out.byte(static_cast<std::uint8_t>(what));
@@ -225,7 +225,7 @@ class OwnStatements final : public sql::StatementCodec {
                 if (is_binary(parameter)) {
                     return number(std::bit_cast<std::uint64_t>(parameter.real), 8);
                 }
-                if (sql::is_whole(parameter.real)) {  // an integer type does not read 1e+06
+                if (sql::is_whole(parameter.real)) {  // integer types reject 1e+06
                     return write_digits(static_cast<std::int64_t>(parameter.real));
                 }
                 return write_digits(parameter.real);
@@ -300,7 +300,7 @@ class OwnStatements final : public sql::StatementCodec {
         }
     }
 
-    /// Whether a message is a part of the answer to `describe`.
+    /// Handle a message of the response to `describe`. Returns false for any other message.
     [[nodiscard]] bool add_to_description(std::uint8_t type, Reader reader) {
         if (type == '1') {
             go_on(Next::parsed_to_describe, Next::types_of_marks);
@@ -335,7 +335,7 @@ class OwnStatements final : public sql::StatementCodec {
         reply.columns = reader.big_endian(2);
         for (std::size_t column = 0; column < reply.columns; ++column) {
             reader.text();    // the name
-            reader.bytes(6);  // the table and the column there
+            reader.bytes(6);  // table OID and column number
             _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
             reader.bytes(6);  // the size and the modifier
             expect(reader.big_endian(2) == 0, "a column is not sent as text");
@@ -373,7 +373,7 @@ class OwnStatements final : public sql::StatementCodec {
         }
     }
 
-    /// The server's setting `bytea_output` chooses between `\x6869` and `hi\000`.
+    /// Decode a bytea in either `bytea_output` format: `\x6869` or `hi\000`.
     [[nodiscard]] static std::string decoded_bytea(std::string_view text) {
         std::string bytes;
         const bool is_hex = text.starts_with("\\x");
@@ -399,7 +399,7 @@ class OwnStatements final : public sql::StatementCodec {
         return bytes;
     }
 
-    /// The tag is the statement's first word. Those that change rows end with their number.
+    /// Handle CommandComplete. The tag of a write ends with the number of affected rows.
     [[gnu::flatten]] void completed(std::string_view tag) {
         if (tag.starts_with("INSERT ") || tag.starts_with("UPDATE ") || tag.starts_with("DELETE ") ||
             tag.starts_with("MERGE ") || tag.starts_with("COPY ")) {
@@ -421,7 +421,7 @@ class OwnStatements final : public sql::StatementCodec {
         _next = Next::ready;
     }
 
-    /// The commit follows CommandComplete and can still fail, so only this message ends a statement.
+    /// Handle ReadyForQuery, which completes the statement. The commit can still fail after CommandComplete.
     void ready(std::string_view status) {
         expect(status == "I" || status == "T" || status == "E", "the state of the transaction is unknown");
         reply.is_in_transaction = status != "I";
@@ -431,12 +431,12 @@ class OwnStatements final : public sql::StatementCodec {
     std::string _prefix;
     sql::PreparedStatements _prepared;
     Next _next = Next::nothing;
-    std::string _key;             ///< of the current statement among the prepared ones
-    std::uint32_t _handle = 0;    ///< of the current statement
-    std::size_t _text_bytes = 0;  ///< of the statement that is being prepared
+    std::string _key;             ///< the current statement's cache key
+    std::uint32_t _handle = 0;    ///< the number in the current statement's name
+    std::size_t _text_bytes = 0;  ///< the size of the statement being prepared
     std::uint32_t _last_handle = 0;
     bool _has_copy_data = false;
-    std::vector<std::uint32_t> _types;  ///< of the current result's columns
+    std::vector<std::uint32_t> _types;  ///< type OIDs of the current result's columns
 };
 
 }  // namespace ycsbpy::postgres

@@ -17,7 +17,7 @@ namespace ycsbpy::postgres {
 
 class Session final : public sql::SqlSession {
   public:
-    /// The login's word begins the names of statements. No other connection has it, in case a pooler is in between.
+    /// `login` holds the prefix of statement names. It is unique to this connection, in case of a pooler.
     Session(sql::Statements& statements, const servers::Words& login) : SqlSession(statements), _prefix(login.at(0)) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
@@ -135,7 +135,7 @@ class Session final : public sql::SqlSession {
         row_arrived();
     }
 
-    /// The tag is the statement's first word, and ends with the number of rows.
+    /// Handle CommandComplete, whose tag holds the statement's first keyword and the row count.
     void completed(std::string_view tag) {
         const std::string_view count = tag.substr(tag.rfind(' ') + 1);
         const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), _matched);
@@ -164,10 +164,10 @@ class Session final : public sql::SqlSession {
 
     std::string _prefix;
     Next _next = Next::nothing;
-    std::uint32_t _handle = 0;  ///< of the current statement
+    std::uint32_t _handle = 0;  ///< the number in the current statement's name
     std::uint32_t _last_handle = 0;
     std::uint64_t _matched = 0;
-    std::string _code;  ///< of the current statement's error; empty if it has none
+    std::string _code;  ///< the current statement's error code, or empty
     std::string _text;
 };
 

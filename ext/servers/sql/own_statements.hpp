@@ -1,4 +1,4 @@
-// What a codec needs to send a user's own SQL statements, and to read their replies. It does no I/O.
+// The protocol-independent types for a scenario's SQL statements: parameters, replies and the statement cache.
 #pragma once
 
 #include <algorithm>
@@ -17,11 +17,11 @@
 
 namespace ycsbpy::sql {
 
-/// The types that are alike on all servers. A `decimal` has its digits as text, and so has `real_text`, which only
-/// replies use.
+/// The value types common to all SQL servers. `decimal` and `real_text` are stored as text; only replies use
+/// `real_text`.
 enum class Type : std::uint8_t { null, boolean, integer, real, decimal, text, bytes, real_text };
 
-/// A value for a mark of a statement. The caller keeps the `data` until the statement has its reply.
+/// The value for one placeholder. The caller must keep `data` alive until the reply arrives.
 struct Parameter {
     static constexpr std::uint32_t kUsualOid = 0xFFFFFFFF;
 
@@ -29,8 +29,8 @@ struct Parameter {
     std::int64_t integer = 0;
     double real = 0;
     std::string_view data;
-    std::uint32_t oid = kUsualOid;  ///< the type that PostgreSQL gets, if that was chosen for the mark
-    std::uint8_t kind = 0;          ///< for the bindings, which choose the `oid` by it
+    std::uint32_t oid = kUsualOid;  ///< the PostgreSQL type chosen for the placeholder, if any
+    std::uint8_t kind = 0;          ///< the value's category, from which the bindings choose `oid`
 };
 
 /// Whether an integer of 64 bits can hold this number.
@@ -38,7 +38,7 @@ struct Parameter {
     return std::abs(number) < 0x1p63 && number == std::trunc(number);
 }
 
-/// A reply has more data than `Reply::most_bytes`. Its connection cannot be used again.
+/// Thrown if a reply exceeds `Reply::most_bytes`. The connection is unusable afterwards.
 struct TooLarge : std::overflow_error {
     TooLarge() : std::overflow_error("a result is too large") {}
 };
@@ -52,18 +52,18 @@ class Reply {
         union {
             std::int64_t integer;
             double real;
-            std::size_t start;  ///< of its data
+            std::size_t start;  ///< offset in `_data`
         };
     };
 
     std::size_t most_bytes = 0;
     bool is_complete = false;
-    bool is_in_transaction = false;  ///< MySQL does not say this after an error, and then it stays as it was
-    bool has_run = false;            ///< false if the server has refused the statement before it began
+    bool is_in_transaction = false;  ///< unchanged after a MySQL error, which has no status flags
+    bool has_run = false;            ///< false if the server rejected the statement before executing it
     std::uint64_t changed = 0;       ///< rows that were inserted, updated or deleted
     std::size_t columns = 0;
     std::size_t rows = 0;
-    std::vector<Cell> cells;  ///< row after row
+    std::vector<Cell> cells;  ///< in row-major order
     std::string error_code;   ///< a number, a slash and the SQLSTATE; empty without an error
     std::string error_text;
 
@@ -83,7 +83,7 @@ class Reply {
     [[nodiscard]] std::string_view data_of(const Cell& cell) const noexcept {
         return {_data.data() + cell.start, cell.size};
     }
-    /// The bytes of all values; a number has eight.
+    /// The total size of all values. A number counts as eight bytes.
     [[nodiscard]] std::size_t value_bytes() const noexcept { return _value_bytes; }
 
     void begin_row() {
@@ -99,7 +99,7 @@ class Reply {
         _data.append(data);
     }
 
-    /// A decimal number without a fraction is an integer, because the sum of integers is a decimal in MySQL.
+    /// Add a number given as text. It becomes an integer if possible, because MySQL returns integer sums as decimals.
     void add_digits(std::string_view digits) {
         std::int64_t value = 0;
         const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
@@ -127,8 +127,8 @@ class Reply {
     std::size_t _value_bytes = 0;
 };
 
-/// The statements that a connection has prepared, with the server's handles. Their number and the size of their texts
-/// are limited, because each takes memory in the server.
+/// An LRU cache of one connection's prepared statements. Their number and total text size are limited, because each
+/// uses server memory.
 class PreparedStatements {
   public:
     struct Entry {
@@ -147,7 +147,7 @@ class PreparedStatements {
         return _by_key.size() < _most && _text_bytes + text_bytes <= kMostTextBytes;
     }
 
-    /// Find a statement, and note that it is used.
+    /// Find a statement, and mark it as most recently used.
     [[nodiscard]] Entry* find(const std::string& key) {
         const auto found = _by_key.find(key);
         if (found == _by_key.end()) {
@@ -157,8 +157,7 @@ class PreparedStatements {
         return &found->second->entry;
     }
 
-    /// Forget the statements that were not used for the longest time, until there is room for another one. Calls
-    /// `close(handle)` for each.
+    /// Evict the least recently used statements until a new one fits. Calls `close(handle)` for each.
     template <class Close>
     void make_room(std::size_t text_bytes, Close&& close) {
         while (!empty() && !has_room(text_bytes)) {
@@ -167,7 +166,7 @@ class PreparedStatements {
         }
     }
 
-    /// From now on, keep half as many statements as there are.
+    /// Reduce the capacity to half the current number of statements.
     void halve() noexcept { _most = std::max<std::size_t>(_by_key.size() / 2, 1); }
 
     void add(const std::string& key, Entry entry) {
@@ -200,7 +199,7 @@ class PreparedStatements {
     std::unordered_map<std::string, std::list<Prepared>::iterator> _by_key;
 };
 
-/// One connection, with one statement at a time. After an exception of `receive`, it is only destroyed.
+/// The protocol state of one connection, which runs one statement at a time. It is unusable after `receive` throws.
 class StatementCodec {
   public:
     virtual ~StatementCodec() = default;
@@ -209,15 +208,15 @@ class StatementCodec {
     /// and 0 for a statement without parameters that is not to be prepared. The caller keeps `text` until the reply.
     virtual void send(std::uint64_t id, std::string_view text) = 0;
 
-    /// Ask which types the server gives to the marks and the columns of a statement, if the marks get the `oid` of the
-    /// current `parameters`. Nothing is run. The reply has one row: the types of the marks, then those of the columns.
+    /// Request a statement's placeholder and column types without executing it, given the `oid` of the current
+    /// `parameters`. The reply has one row: the placeholder types, then the column types.
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
-    /// Use the whole messages at the front of `bytes`, and return their size. This may write further requests. Throws
+    /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws
     /// `BadReply`, `Lost` and `TooLarge`.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes) = 0;
 
-    /// Write a goodbye, so that the server logs no lost connection.
+    /// Write the quit message, so that the server does not log an aborted connection.
     virtual void leave() = 0;
 
     std::vector<Parameter> parameters;
@@ -226,8 +225,8 @@ class StatementCodec {
     /// Whether `send` prepares the statement without executing it. If it is prepared already, or the cache is full,
     /// nothing is written and the reply is complete at once.
     bool only_prepares = false;
-    bool is_uncached = false;   ///< whether PostgreSQL gets the current statement as the unnamed one
-    std::size_t displaced = 0;  ///< counts the prepared statements that had to make room for others
+    bool is_uncached = false;   ///< whether to use PostgreSQL's unnamed statement
+    std::size_t displaced = 0;  ///< the number of statements evicted from the cache
 };
 
 }  // namespace ycsbpy::sql

@@ -1,8 +1,8 @@
-// Runs the operations of a scenario that are one SQL statement each (`ycsbpy/scenario/single_statements.py`).
+// Runs scenario operations that consist of one SQL statement (`ycsbpy/scenario/single_statements.py`).
 //
-// Python draws them ahead. In the queue, an operation's key is the statement, and its values are the parameters. They
-// are sent by the same `StatementCodec` as those of a coroutine, so the server gets the same bytes on both paths.
-// `ycsbpy/databases/sql/native_statements.py` answers the questions, and reads the counts.
+// Python generates the operations ahead of time. In the queue, an operation's key is the SQL text, and its values are
+// the parameters. Coroutines use the same `StatementCodec`, so the server receives the same bytes either way.
+// `ycsbpy/databases/sql/native_statements.py` supplies the settings and reads the counts.
 #pragma once
 
 #include <algorithm>
@@ -42,7 +42,7 @@ class SingleStatements final : public servers::Codec {
         }
     }
 
-    /// The last word of the login says whether the session prepares all statements before its first call.
+    /// Create a session. The last item of `login` selects whether it prepares all statements before its first call.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
         const bool prepares_ahead = servers::number(login.back()) != 0;
         return std::make_unique<Session>(*this, _make_protocol(login, _settings.most_prepared), prepares_ahead);
@@ -79,7 +79,7 @@ class SingleStatements final : public servers::Codec {
     }
 
   private:
-    static constexpr std::uint32_t kSent = 1;  ///< the step of a call that has got a connection
+    static constexpr std::uint32_t kSent = 1;  ///< `Call::step` once the statement is sent
 
     struct Settings {
         explicit Settings(const servers::Words& words)
@@ -118,7 +118,7 @@ class SingleStatements final : public servers::Codec {
 
         [[nodiscard]] bool is_preparing() const noexcept override { return _statement != nullptr && _call == nullptr; }
 
-        /// Even a query counts as a write, as on the other path: without a response, its outcome is unknown.
+        /// Send a call's statement. As in Python, even a query has an unknown outcome if no response arrives.
         void begin(servers::Call& call) override {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);
@@ -148,7 +148,8 @@ class SingleStatements final : public servers::Codec {
         void leave() override { _protocol->leave(); }
 
       private:
-        /// All statements of a phase have parameters of the same types, which PostgreSQL needs to prepare them.
+        /// Prepare the next statement ahead of its use. PostgreSQL needs the parameter types, which are the same for
+        /// all statements of a phase.
         void prepare_next() {
             const std::vector<Operation>& examples = _codec._context.source().outline()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {
@@ -165,7 +166,7 @@ class SingleStatements final : public servers::Codec {
         void send() {
             _protocol->only_prepares = _call == nullptr;
             _protocol->send(_statement->id, _statement->for_server);
-            use_complete_reply();  // the protocol may have rejected the statement, or have no room to prepare it
+            use_complete_reply();  // the codec may have rejected the statement, or its cache may be full
         }
 
         void set_parameters(const Operation& op) {
@@ -230,7 +231,7 @@ class SingleStatements final : public servers::Codec {
 
         SingleStatements& _codec;
         std::unique_ptr<StatementCodec> _protocol;
-        Known* _statement = nullptr;     ///< whose reply is awaited
+        Known* _statement = nullptr;     ///< the statement in flight
         servers::Call* _call = nullptr;  ///< null while a statement is only prepared
         std::size_t _prepared = 0;
     };
@@ -252,7 +253,7 @@ class SingleStatements final : public servers::Codec {
     servers::Words _conflicts;        ///< the names of the errors after which a statement is retried
     servers::Words _max_backoffs_ns;  ///< for each retry; the last one repeats
     std::minstd_rand _jitter{std::random_device()()};
-    std::deque<Known> _statements;  ///< one for each table; they never move
+    std::deque<Known> _statements;  ///< one per table; a deque keeps pointers valid
     std::unordered_map<std::string_view, Known*> _by_text;
     std::vector<Known*> _to_prepare;
 };

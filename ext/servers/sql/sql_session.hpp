@@ -1,5 +1,5 @@
-// What a connection to any SQL server does with a call: the statements of its parts, their parameters, and what their
-// results mean. It is the same as in `ycsbpy/databases/sql/driver.py`. A derived class speaks the protocol.
+// Runs record operations on an SQL connection, like `ycsbpy/databases/sql/driver.py`: splits a call into statements,
+// binds their parameters and interprets the results. Derived classes implement the wire protocol.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +24,8 @@ using servers::Row;
 /// A value of a row, or NULL.
 using Column = std::optional<std::string_view>;
 
-/// A reply has ended inside a transaction. Nobody would commit a write there, and a read may see old data.
+/// Fail the call and close the connection after a reply inside an open transaction. A write there would never be
+/// committed, and a read may be stale.
 [[noreturn]] inline void fail_uncommitted(Call* call) {
     static constexpr char kReason[] = "the server responded inside an open transaction, so nothing is committed";
     if (call != nullptr) {
@@ -43,7 +44,7 @@ class SqlSession : public servers::Session {
         next_part();
     }
 
-    /// Prepare the next of the usual statements, if there is one.
+    /// Prepare the next statement that the phase is expected to use, if any is left.
     void prepare_next() {
         const auto& usual = _statements.usual();
         _statement = nullptr;
@@ -56,14 +57,14 @@ class SqlSession : public servers::Session {
   protected:
     struct Prepared {
         std::uint64_t statement;
-        std::uint32_t handle;  ///< for the protocol
+        std::uint32_t handle;  ///< the statement's ID on the server
     };
 
     explicit SqlSession(Statements& statements) : _statements(statements) {}
 
-    /// Write the request that only prepares `statement()`. Its end is `prepare_next` or `refused`.
+    /// Write a request that only prepares `statement()`. On the reply, call `prepare_next` or `refused`.
     virtual void prepare() = 0;
-    /// Write the request that runs `statement()`. Its end is `finished` or `refused`.
+    /// Write a request that executes `statement()`. On the reply, call `finished` or `refused`.
     virtual void execute() = 0;
 
     [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
@@ -71,12 +72,12 @@ class SqlSession : public servers::Session {
     [[nodiscard]] bool has_call() const noexcept { return _call != nullptr; }
     [[nodiscard]] bool is_scan() const noexcept { return _call->verb == Verb::scan; }
 
-    /// The current statement among the prepared ones, or their end.
+    /// Find the current statement in `_prepared`; returns `end()` if it is not prepared.
     [[nodiscard]] std::vector<Prepared>::iterator find_prepared() noexcept {
         return std::ranges::find(_prepared, _statement->id, &Prepared::statement);
     }
 
-    /// Forget the oldest prepared statement if there is no room for another one. The server must be told.
+    /// If the cache is full, evict and return the oldest statement. The caller must close it on the server.
     [[nodiscard]] std::optional<Prepared> make_room() {
         if (_prepared.empty() || _prepared.size() < settings().most_prepared) {
             return std::nullopt;
@@ -133,7 +134,7 @@ class SqlSession : public servers::Session {
         }
     }
 
-    /// The server has sent a row, whose values are in `_columns`.
+    /// Handle a result row, whose values are in `_columns`.
     void row_arrived() {
         const Statement& current = statement();
         expect(current.columns() != 0 && _columns.size() == current.columns(), "a row has other columns");
@@ -157,7 +158,7 @@ class SqlSession : public servers::Session {
         }
     }
 
-    /// The statement is committed. A write has found `matched` rows.
+    /// Set the row outcomes after a statement has committed. `matched` is the row count of a write.
     void finished(std::uint64_t matched) {
         std::uint64_t found = matched;
         if (_call->verb == Verb::insert) {
@@ -166,7 +167,7 @@ class SqlSession : public servers::Session {
             }
             found = _part.size();
         } else if (!_call->writes()) {
-            found = is_scan() ? _rows : 0;  // the others are settled
+            found = is_scan() ? _rows : 0;  // rows that a read found are finished already
         }
         // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.
         for (std::size_t place = 0; place < _part.size(); ++place) {
@@ -184,7 +185,7 @@ class SqlSession : public servers::Session {
 
     [[noreturn]] void not_committed() { fail_uncommitted(_call); }
 
-    /// `code` is the error's number, a slash, and its SQLSTATE; or `fewer_rows` for an insert that has not stored all.
+    /// Handle a failed statement. `code` is "NUMBER/SQLSTATE", or `fewer_rows` if an insert stored too few rows.
     void refused(std::string_view code, std::string_view message) {
         if (_call == nullptr) {
             _statement = nullptr;  // the first call that needs it gets the error
@@ -226,8 +227,7 @@ class SqlSession : public servers::Session {
         execute();
     }
 
-    /// The rows are locked in the order of their keys, so two batches cannot wait for each other. Of several with one
-    /// key, the last one counts.
+    /// Sort the rows to insert by key, so that two batches cannot deadlock. Of duplicate keys, keep the last row.
     void choose_inserts() {
         _inserts.clear();
         for (const Row& row : _part) {
@@ -240,12 +240,12 @@ class SqlSession : public servers::Session {
     }
 
     Statements& _statements;
-    std::shared_ptr<const Statement> _statement;  ///< whose reply is awaited
+    std::shared_ptr<const Statement> _statement;  ///< the statement in flight
     Call* _call = nullptr;
     servers::Rows _part;
     std::vector<const Row*> _inserts;
     std::vector<std::uint32_t> _fields;
-    std::uint64_t _rows = 0;  ///< that the current statement has returned
+    std::uint64_t _rows = 0;  ///< rows returned by the current statement
 };
 
 template <class Session>

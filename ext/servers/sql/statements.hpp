@@ -1,4 +1,4 @@
-// The statements of one thread. Python writes their texts (`ycsbpy/databases/sql/record_statements.py`).
+// One thread's cache of SQL texts for record operations. `ycsbpy/databases/sql/record_statements.py` generates them.
 #pragma once
 
 #include <algorithm>
@@ -18,15 +18,15 @@ namespace ycsbpy::sql {
 
 using servers::Verb;
 
-/// The numbers of some fields; those of a query in ascending order. None stands for all that are configured.
+/// Field indexes, in ascending order for a query. An empty list means all configured fields.
 using Fields = std::span<const std::uint32_t>;
 
 struct Statement {
-    std::uint64_t id = 0;  ///< no other statement of the thread ever has it
+    std::uint64_t id = 0;  ///< unique within the thread, and never reused
     std::string text;
     std::size_t parameters = 0;
-    std::vector<std::uint32_t> fields;  ///< of the columns of its rows
-    bool returns_key = false;           ///< in a further column
+    std::vector<std::uint32_t> fields;  ///< the field index of each result column
+    bool returns_key = false;           ///< whether an extra last column holds the key
 
     [[nodiscard]] std::size_t columns() const noexcept { return fields.size() + (returns_key ? 1 : 0); }
 };
@@ -42,9 +42,9 @@ struct Settings {
 
     bool is_load;
     bool is_batch;
-    std::size_t most_keys;      ///< of one read or delete
-    std::size_t most_inserts;   ///< rows of one insert
-    std::size_t most_prepared;  ///< of one connection; 0 if it must keep none, as behind a pooler
+    std::size_t most_keys;      ///< per read or delete
+    std::size_t most_inserts;   ///< rows per insert
+    std::size_t most_prepared;  ///< per connection; 0 disables the cache, as behind a pooler
     std::size_t longest_message;
 };
 
@@ -64,10 +64,10 @@ class Statements {
     [[nodiscard]] const Settings& settings() const noexcept { return _settings; }
     [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
 
-    /// Those that the phase will need, if they are few. They are prepared before its time begins.
+    /// The statements to prepare before the phase starts: the ones it will use, unless there are too many.
     [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& usual() const noexcept { return _usual; }
 
-    /// Set `fields` to those of the statement for these rows, unless it is an insert. An update has one row.
+    /// Set `fields` to the fields that a read, scan or update of these rows uses. An update has one row.
     void choose_fields(Verb verb, std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (verb == Verb::read || verb == Verb::scan) {
@@ -79,8 +79,8 @@ class Statements {
         }
     }
 
-    /// The same for an insert. It replaces its records, so it has all configured fields, and then the others of any
-    /// row.
+    /// Set `fields` for an insert. An insert replaces whole records, so it lists all configured fields, followed by the
+    /// extra fields of any row.
     void choose_for_insert(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_given) {
@@ -116,7 +116,7 @@ class Statements {
     static constexpr std::size_t kMostKnown = 4096;
     static constexpr std::size_t kMostUsualFields = 16;
 
-    /// Those that any row reads.
+    /// Set `fields` to the union of the fields that the rows read.
     void choose_for_query(std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         for (const servers::Row& row : rows) {
             if (row.op->fields_to_read().empty()) {
