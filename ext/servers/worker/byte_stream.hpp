@@ -1,4 +1,4 @@
-// How the module `channels` reads and writes a connection that the module `engine` has made.
+// The interface through which the `channels` module uses a connection created by the `engine` module.
 #pragma once
 
 #include <cstddef>
@@ -6,17 +6,17 @@
 
 namespace ycsbpy::servers {
 
-/// No function waits. A lost connection is told by a result and not by an exception: each module of a wheel has its own
-/// copy of the C++ library, so exceptions should not pass from one module to another.
+/// A non-blocking byte stream. Errors are return values, because each module of a wheel has its own copy of the C++
+/// library, so exceptions must not cross modules.
 class ByteStream {
   public:
     virtual ~ByteStream() = default;
 
-    /// Returns how many bytes were put into `room`: 0 if none have arrived, and -1 if the connection is lost.
+    /// Read available data. Returns the byte count, which may be 0, or -1 if the connection is lost.
     [[nodiscard]] virtual std::ptrdiff_t read_into(char* room, std::size_t size) = 0;
-    /// Returns how many bytes were taken, or -1 if the connection is lost.
+    /// Write data. Returns the number of bytes accepted, or -1 if the connection is lost.
     [[nodiscard]] virtual std::ptrdiff_t write_from(std::string_view bytes) = 0;
-    /// Whether bytes that were taken still wait for the socket.
+    /// Whether accepted bytes are still buffered.
     [[nodiscard]] virtual bool has_unsent() const noexcept = 0;
     /// Why the connection is lost.
     [[nodiscard]] virtual const char* problem() const noexcept = 0;

@@ -1,4 +1,4 @@
-// Reading the bytes of a reply, which are not trusted, and writing those of a request.
+// A bounds-checked reader for untrusted replies, and an output buffer for requests.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 namespace ycsbpy::servers {
 
-/// A reply is not understood. The worker closes its connection, and the calls on it get no answer.
+/// Thrown for a malformed or unexpected reply. The worker closes the connection, which ends all its calls.
 struct BadReply : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
@@ -27,7 +27,7 @@ inline void expect(bool condition, const char* otherwise) {
     }
 }
 
-/// Takes bytes from the front of a whole message. Throws `BadReply` if it has too few.
+/// Reads a complete message from front to back. Throws `BadReply` on reading past its end.
 class Reader {
   public:
     explicit Reader(std::string_view message) noexcept : _left(message) {}
@@ -42,7 +42,7 @@ class Reader {
         return taken;
     }
 
-    /// Text that ends with a zero byte, without it.
+    /// Read a NUL-terminated string, and return it without the terminator.
     std::string_view text() {
         const std::string_view taken = bytes(_left.find('\0'));
         _left.remove_prefix(1);
@@ -75,13 +75,13 @@ class Reader {
 /// The bytes that a connection has to send.
 class Output : public http2::Buffer {
   public:
-    /// Append bytes that the caller must write. They stay in place until the next call.
+    /// Append `count` bytes for the caller to fill. The pointer is valid until the next append.
     [[nodiscard]] char* room(std::size_t count) { return reinterpret_cast<char*>(extend(count)); }
     [[nodiscard]] char* at(std::size_t place) noexcept { return reinterpret_cast<char*>(data()) + place; }
 
     void bytes(std::string_view some) { append(http2::as_bytes(some)); }
     void byte(std::uint64_t value) { *room(1) = static_cast<char>(value); }
-    /// With a zero byte at its end.
+    /// Append a NUL-terminated string.
     void text(std::string_view some) {
         bytes(some);
         byte(0);

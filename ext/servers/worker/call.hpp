@@ -1,8 +1,8 @@
-// One call of the drivers' contract (`ycsbpy/drivers/base.py`), for one record or for those of a batch.
+// One driver call (`ycsbpy/drivers/base.py`), for a single record or a batch.
 //
-// The codec says what the server answered. What that means for the outcome and for `dataintegrity` is decided here, for
-// all databases. Each row has at all times the outcome that is true if the connection is lost now: it is `failed`
-// until it is sent, and a write is then `unknown` until its answer has come.
+// The codec reports the server's response, and this class derives the outcome and checks `dataintegrity`. Each row
+// always holds the outcome that applies if the connection is lost now: `failed` until it is sent, and for a write
+// `unknown` until the response arrives.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +18,7 @@
 
 namespace ycsbpy::servers {
 
-/// A read-modify-write is a read and then an update. A blind update is an insert.
+/// The kinds of driver calls. A read-modify-write is a read followed by an update. A blind update is an insert.
 enum class Verb : std::uint8_t { read, scan, insert, update, remove };
 
 struct Row {
@@ -33,15 +33,15 @@ using Rows = std::span<Row>;
 class Call {
   public:
     Verb verb = Verb::read;
-    std::vector<Row> rows;  ///< at least one, in the order in which they were drawn; keys can repeat
+    std::vector<Row> rows;  ///< at least one, in generation order; keys can repeat
 
-    // For the codec. The numbers are 0 at first, and stay if the call is sent to another pool.
+    // Codec state. Both start at 0, and are kept if the call is redirected to another pool.
     std::uint32_t step = 0;
     std::uint32_t redirects = 0;
 
     [[nodiscard]] bool writes() const noexcept { return verb != Verb::read && verb != Verb::scan; }
 
-    /// The places of the rows in the order of their keys. Rows with the same key keep their order.
+    /// Return the row indexes, stably sorted by key.
     [[nodiscard]] const std::vector<std::uint32_t>& by_key() {
         if (_by_key.empty()) {
             _by_key.resize(rows.size());
@@ -53,7 +53,7 @@ class Call {
         return _by_key;
     }
 
-    /// The places of the rows with this key.
+    /// Return the indexes of the rows with this key.
     [[nodiscard]] std::span<const std::uint32_t> with_key(std::string_view key) {
         const auto key_at = [this](std::uint32_t place) { return rows[place].key; };
         // Clang 14 cannot compile the result of equal_range.
@@ -68,27 +68,27 @@ class Call {
         return _context->source().write_value(*row.op, plan, row.key, out);
     }
 
-    /// The request that changes these rows is about to be sent.
+    /// Mark rows as unknown, because the request that writes them is about to be sent.
     static void writing(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::unknown;
         }
     }
 
-    /// The server has certainly not applied that request, and it will be sent again.
+    /// Reset rows to failed before a retry, because the server has certainly not applied their write.
     static void not_written(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::failed;
         }
     }
 
-    // ---- answers
+    // ---- responses
 
-    /// Whether `found` looks at values. If not, a codec need not decode them.
+    /// Whether `found` verifies values. If not, a codec need not decode them.
     [[nodiscard]] bool checks_values() const noexcept { return verb == Verb::read && _context->spec().dataintegrity; }
 
-    /// A read has found its record. `value_of(field)` returns a `std::optional<std::string_view>` for the number of a
-    /// configured field, which is valid until its next call. It is called only if `checks_values`.
+    /// Finish a read that found its record. If `checks_values`, this calls `value_of(field_index)`, which returns a
+    /// `std::optional<std::string_view>` that is valid until its next call.
     template <class ValueOf>
     void found(Row& row, ValueOf&& value_of) {
         if (checks_values()) [[unlikely]] {
@@ -99,10 +99,10 @@ class Call {
         done(row);
     }
 
-    /// The server has acknowledged a write, or a scan has returned at least one record.
+    /// Mark a row as successful: its write was acknowledged, or its scan returned a record.
     void done(Row& row) noexcept { settle(row, Outcome::ok); }
 
-    /// There is no such record, or a scan has returned none.
+    /// Finish a row whose record does not exist, or whose scan was empty.
     void missing(Row& row) {
         if (is_absent(row.op->record)) {
             return done(row);
@@ -113,7 +113,7 @@ class Call {
         settle(row, Outcome::not_found);
     }
 
-    /// The server has answered with an error; see `Context::meaning`. Rows that were not `writing` have failed.
+    /// Apply a server error, as classified by `Context::meaning`. Only rows with a write in flight can become unknown.
     void refused(Rows some, std::string_view code, std::string_view message) {
         const Meaning& meaning = _context->meaning(code, message);
         _after = std::max(_after, meaning.after);
@@ -130,7 +130,7 @@ class Call {
         }
     }
 
-    /// The stored value is not a record.
+    /// Fail a row whose stored value cannot be decoded as a record.
     void bad_row(Row& row) {
         fail(row, Outcome::failed, "bad_row", "the stored value is not a record in go-ycsb's layout");
     }
@@ -146,7 +146,7 @@ class Call {
 
     // ---- for the worker
 
-    /// Forget the last call. The rows are added afterwards.
+    /// Reset this object for a new call. The caller adds the rows afterwards.
     void begin(Context& context, Verb next) {
         _context = &context;
         verb = next;
@@ -157,7 +157,7 @@ class Call {
     }
     void forget_error() noexcept { _error_of = Outcome::ok; }
 
-    /// No further answer will come. A read whose reply is not complete has failed, whatever its beginning said.
+    /// Abort the call because no more responses will arrive. A read with an incomplete reply fails for all its rows.
     void give_up(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
             if (!writes() && row.outcome < Outcome::failed) {
@@ -175,7 +175,7 @@ class Call {
         }
     }
 
-    /// How many rows have their outcome.
+    /// The number of rows with a final outcome.
     [[nodiscard]] std::size_t settled() const noexcept { return _settled; }
     [[nodiscard]] After after() const noexcept { return _after; }
     /// The error of the worst row since `forget_error`, if one is failed or unknown.

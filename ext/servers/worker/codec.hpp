@@ -1,7 +1,7 @@
-// What the engine needs for the protocol of a database server. A codec does no I/O and reads no clock.
+// The interface that each database protocol implements. A codec does no I/O and reads no clock.
 //
-// Python has connected and logged in (`ycsbpy/databases/common/native_path.py`). Then a `Session` turns calls into
-// bytes, and the bytes of replies into outcomes.
+// Python connects and logs in (`ycsbpy/databases/common/native_path.py`). Then a `Session` encodes calls as requests,
+// and decodes replies into outcomes.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,8 @@ namespace ycsbpy::servers {
 
 inline constexpr std::uint32_t kNoPool = 0xFFFFFFFF;
 
-/// One connection. After `BadReply` or `Lost`, it is only destroyed; its destructor must not use calls.
+/// The protocol state of one connection. It is unusable after `BadReply` or `Lost`. Its destructor must not access
+/// calls.
 class Session {
   public:
     struct Ended {
@@ -35,54 +36,54 @@ class Session {
     /// Whether `begin` may be called now.
     [[nodiscard]] virtual bool takes_call() const noexcept = 0;
 
-    /// Write the first request of a call to `out`. The call stays in place until `end`, and may send further requests.
+    /// Write the first request of a call to `out`. The call stays valid until `end`, and may send further requests.
     virtual void begin(Call& call) = 0;
 
-    /// Use the whole messages at the front of `bytes`, and return their size. The rest is offered again with what
-    /// follows it. The worker closes the connection if that rest grows beyond a limit.
+    /// Parse the complete messages in `bytes`, and return the bytes consumed. The remainder is passed again with the
+    /// next data. The worker closes the connection if the remainder exceeds a limit.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes, std::int64_t now_ns) = 0;
 
-    /// Whether the session waits for a statement that it prepares ahead of its calls. Like a call, that request has a
-    /// timeout of its own, and is cancelled in the server if the connection is closed.
+    /// Whether a statement is being prepared ahead of any call. That request has its own timeout, and is cancelled on
+    /// the server if the connection is closed.
     [[nodiscard]] virtual bool is_preparing() const noexcept { return false; }
 
-    /// Called four times a second.
+    /// Check the session's own timeouts. Called four times a second.
     virtual void tick(std::int64_t /*now_ns*/) {}
 
     /// Called before `out` is sent, for a session that keeps its requests elsewhere until then.
     virtual void before_sending() {}
 
-    /// Write a goodbye, so that the server logs no lost connection.
+    /// Write the quit message, so that the server does not log an aborted connection.
     virtual void leave() {}
 
     Output out;
-    std::vector<Ended> ended;  ///< the worker takes these after each function above
+    std::vector<Ended> ended;  ///< finished calls, which the worker collects after each method above
 
   protected:
-    /// All rows of the call are settled.
+    /// Return a call to the worker once all its rows have a final outcome.
     void end(Call& call) { ended.push_back({&call, kNoPool}); }
 
-    /// The server has not applied the call. It begins again, on a connection of that pool.
+    /// Retry a call that the server has not applied, on a connection of `pool`.
     void again(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
 };
 
-/// What the sessions of one thread share.
+/// Creates the sessions of one thread, and holds their shared state.
 class Codec {
   public:
     virtual ~Codec() = default;
 
-    /// `login` is what Python's login has returned.
+    /// Create the session for a new connection. `login` is the result of Python's login.
     [[nodiscard]] virtual std::unique_ptr<Session> open(const Words& login) = 0;
 
     /// The pool whose connections lead to the server of this call.
     [[nodiscard]] virtual std::uint32_t pool_of(const Call&) { return 0; }
 
-    /// Python has news, such as a map of slots. Afterwards, `pool_of` is asked again for the calls that wait.
+    /// Apply an update from Python, such as a new slot map. The worker then reroutes waiting calls with `pool_of`.
     virtual void told(const Words&) {}
 
     // ---- for a codec that counts a scenario's statements
 
-    /// A call has its outcome, with or without a reply. The time is that since its attempt began.
+    /// Called when an attempt has ended, with or without a reply, with the attempt's duration.
     virtual void call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
     /// Decide whether an ended call is retried, and return the backoff. `total_ns` is the time of all its attempts.
     [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const Call&, std::size_t /*retries*/,

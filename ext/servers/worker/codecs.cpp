@@ -1,4 +1,4 @@
-// The codecs by their names.
+// Creates a codec by name.
 #include <memory>
 #include <stdexcept>
 #include <string>

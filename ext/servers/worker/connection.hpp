@@ -17,7 +17,7 @@
 
 namespace ycsbpy::servers {
 
-/// `result` is what a read or a write of the wire has returned.
+/// Describe why a connection was lost, given the `result` of the failed read or write.
 [[nodiscard]] inline std::string why_lost(const loop::Wire& wire, std::ptrdiff_t result) {
     return result == 0 ? "the server closed the connection" : wire.problem("the connection was reset");
 }
@@ -43,7 +43,7 @@ class Connection {
         return _prefetched != loop::kNothingYet;
     }
 
-    /// Pass what has arrived to the session, and return the time at which it was read. `room` is scratch space.
+    /// Read available data into the scratch buffer, and pass it to the session. Returns the time of the read.
     std::int64_t receive(std::span<std::byte> room) {
         for (;;) {
             const std::ptrdiff_t count =
@@ -75,7 +75,7 @@ class Connection {
             throw Lost(why_lost(_wire, written));
         }
         _sent += static_cast<std::size_t>(written);
-        if (_sent >= out.size() - _sent) {  // a shared connection may never send all that it has
+        if (_sent >= out.size() - _sent) {  // compact, because a shared connection's buffer may never drain
             out.drop_front(std::exchange(_sent, 0));
         }
         return !out.empty() || _wire.has_unsent();
@@ -84,14 +84,14 @@ class Connection {
     // ---- for the worker
 
     std::uint64_t ticket = 0;
-    std::int64_t opening_ns = 0;  ///< when it was added, or began to prepare its latest statement
+    std::int64_t opening_ns = 0;  ///< when the connection was added, or last began to prepare a statement
     std::uint32_t id = 0;
     std::uint32_t pool = 0;
-    std::uint32_t calls = 0;   ///< in flight
-    bool is_free = false;      ///< whether it is in its pool's queue
-    bool is_due = false;       ///< whether it sends at the end of the pass
-    bool is_blocked = false;   ///< whether it waits until its socket is writable
-    bool is_outdated = false;  ///< whether it only waits for the answers to its calls, and is then replaced
+    std::uint32_t calls = 0;   ///< the number of calls in flight
+    bool is_free = false;      ///< listed in its pool's queue of free connections
+    bool is_due = false;       ///< will be flushed at the end of the pass
+    bool is_blocked = false;   ///< waiting for the socket to become writable
+    bool is_outdated = false;  ///< will be replaced once its calls have finished
     bool is_closed = false;
 
   private:
@@ -110,8 +110,8 @@ class Connection {
     loop::Wire _wire;
     std::unique_ptr<Session> _session;
     std::uint64_t _longest_message;
-    http2::Buffer _rest;                             ///< the beginning of a message
-    std::size_t _sent = 0;                           ///< bytes at the front of the session's output
+    http2::Buffer _rest;                             ///< an incomplete message
+    std::size_t _sent = 0;                           ///< bytes of the session's output already sent
     std::ptrdiff_t _prefetched = loop::kNothingYet;  ///< the result of the read in `prefetch`
     bool _can_prefetch = false;
 };

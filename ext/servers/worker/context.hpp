@@ -1,4 +1,4 @@
-// What a codec can use in its thread: the workload, and questions to Python.
+// A codec's access to the workload and to the Python driver.
 #pragma once
 
 #include <cstddef>
@@ -18,18 +18,18 @@ namespace ycsbpy::servers {
 
 using engine::Outcome;
 
-/// What becomes of the connection after an error.
+/// The action to take on a connection after an error.
 enum class After : std::uint8_t {
     keep = 0,
     close = 1,
-    renew = 2,  ///< it leads to the wrong server; Python says when which connections are replaced
+    renew = 2,  ///< connected to the wrong server; Python decides which connections to replace
 };
 
-/// What an error of the server means, by the table of the database's Python driver.
+/// A server error as classified by the Python driver.
 struct Meaning {
     std::string name;
     std::string detail;
-    Outcome outcome = Outcome::unknown;  ///< of a write
+    Outcome outcome = Outcome::unknown;  ///< the outcome if the call was a write
     After after = After::keep;
 };
 
@@ -43,10 +43,11 @@ class Context {
     [[nodiscard]] const std::vector<std::string>& fields() const noexcept { return spec().fieldnames; }
     [[nodiscard]] engine::Violations& violations() noexcept { return _violations; }
 
-    /// The thread waits for the interpreter, so ask only what is rare, and keep the answer.
+    /// Send a query to the Python driver. This blocks on the GIL, so call it rarely and cache the result.
     [[nodiscard]] Words ask(const Words& question) const { return _ask(question); }
 
-    /// Python is asked once for each `code`, so the meaning must depend on nothing else. Valid until the next call.
+    /// Classify a server error. Python's result is cached by `code`, so it must depend on nothing else. The reference
+    /// is valid until the next call.
     [[nodiscard]] const Meaning& meaning(std::string_view code, std::string_view message) {
         code = code.substr(0, kLongestText);
         if (const auto known = _meanings.find(code); known != _meanings.end()) {

@@ -14,18 +14,18 @@
 
 namespace ycsbpy::servers {
 
-/// One for each thread. A text that it returns is valid until the next call that returns one.
+/// Encodes and decodes JSON records for one thread. A returned view is valid until the next call that returns one.
 class JsonRecord {
   public:
     explicit JsonRecord(const std::vector<std::string>& names) : _names(names) {}
 
-    /// The record that has only the values of this row.
+    /// Encode a new record from the values of this row.
     [[nodiscard]] std::string_view whole(const Call& call, const Row& row) {
         _members.clear();
         return changed(call, row);
     }
 
-    /// Look at a stored value, which must stay in place for `value` and `changed`. False if it is no record.
+    /// Parse a stored value; returns false if it is not a record. `stored` must outlive calls of `value` and `changed`.
     [[nodiscard]] bool parse(std::string_view stored) {
         _members.clear();
         _left = stored;
@@ -45,7 +45,7 @@ class JsonRecord {
         return _left.empty();
     }
 
-    /// A configured field of the parsed record, decoded.
+    /// Return the decoded value of a configured field in the parsed record.
     [[nodiscard]] std::optional<std::string_view> value(std::size_t field) {
         const Member* member = find(field);
         if (member == nullptr) {
@@ -67,7 +67,7 @@ class JsonRecord {
         return _plain;
     }
 
-    /// The parsed record with the values of this row. To change the result again, parse a copy of it.
+    /// Encode the parsed record, updated with this row's values. To update the result again, parse a copy of it.
     [[nodiscard]] std::string_view changed(const Call& call, const Row& row) {
         const bool was_empty = _members.empty();
         for (const ValuePlan& plan : row.op->values) {
@@ -118,7 +118,7 @@ class JsonRecord {
         return kDigits[static_cast<std::uint8_t>(letter)];
     }
 
-    /// Some encoders of JSON, such as that of Redis's Lua, write a slash as `\/`.
+    /// Validate base64 text. `\/` is accepted, because some JSON encoders, such as Redis's Lua, escape slashes.
     [[nodiscard]] static bool is_base64(std::string_view text) noexcept {
         std::size_t size = text.size();
         for (int padding = 0; padding < 2 && text.ends_with('='); ++padding) {
@@ -184,7 +184,7 @@ class JsonRecord {
         return true;
     }
 
-    /// A string without its quotes, and with its escapes.
+    /// Consume a JSON string. `text` gets its contents, with escapes left undecoded.
     bool take_text(std::string_view& text) noexcept {
         if (!take('"')) {
             return false;

@@ -1,11 +1,11 @@
-// The end of a connection that the server has caused.
+// The exception for a lost connection.
 #pragma once
 
 #include <stdexcept>
 
 namespace ycsbpy::servers {
 
-/// A codec throws this if the server has ended the connection, or no longer answers.
+/// Thrown if the server has closed the connection or stopped responding.
 struct Lost : std::runtime_error {
     using std::runtime_error::runtime_error;
 };

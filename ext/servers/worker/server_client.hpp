@@ -1,4 +1,4 @@
-// One client of a database server: which calls its operation needs, and what their outcomes mean for the operation.
+// One client of a database server. It splits an operation into driver calls, and combines their outcomes.
 #pragma once
 
 #include <cstddef>
@@ -20,9 +20,9 @@ class Client : public engine::PhaseClient {
   public:
     Wait wait = Wait::nothing;
     Call call;
-    std::uint32_t pool = 0;            ///< in which the call waits
-    Connection* connection = nullptr;  ///< on which it waits for its answer
-    std::size_t retries = 0;           ///< of the current operation
+    std::uint32_t pool = 0;            ///< the pool in which the call waits for a connection
+    Connection* connection = nullptr;  ///< the connection on which the call is in flight
+    std::size_t retries = 0;           ///< retries of the current operation
 
     void begin_first_call(Context& context) {
         static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
@@ -33,8 +33,8 @@ class Client : public engine::PhaseClient {
         begin_call(context, is_blind ? Verb::insert : kFirst[static_cast<std::size_t>(op.kind)]);
     }
 
-    /// After the read of a read-modify-write, go on to update the records that it has found. Returns whether there are
-    /// any.
+    /// Start the update of a read-modify-write, for the records that its read found. Returns false if no update
+    /// follows.
     [[nodiscard]] bool begin_second_call(Context& context, std::int64_t now) {
         const bool has_found = keep_outcomes();
         if (op.kind != OpKind::read_modify_write || call.verb != Verb::read || !has_found) {
@@ -45,12 +45,12 @@ class Client : public engine::PhaseClient {
         return true;
     }
 
-    /// Of the whole operation, once `begin_second_call` has returned false.
+    /// The outcome of the whole operation. Valid once `begin_second_call` has returned false.
     [[nodiscard]] Outcome outcome() const noexcept {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }
 
-    /// Whether rows of a batch got their outcome since this was last asked. The time limit is for each of its parts.
+    /// Whether more rows have finished since the last check. The timeout applies to each part of a batch separately.
     [[nodiscard]] bool has_progressed() noexcept { return std::exchange(_settled, call.settled()) != call.settled(); }
 
   private:

@@ -27,26 +27,26 @@ namespace ycsbpy::servers {
 
 struct ServerPlan : engine::PhasePlan {
     std::string codec;
-    std::uint64_t longest_message = std::uint64_t{1} << 30;  ///< bytes of a reply that a connection keeps at most
+    std::uint64_t longest_message = std::uint64_t{1} << 30;  ///< the limit for buffering an incomplete reply
 };
 
-/// Throws std::runtime_error if a file is invalid, or if the engine has no TLS.
+/// Create a TLS context. Throws std::runtime_error if a file is invalid, or if the engine was built without TLS.
 [[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules);
 
-/// A connection during its login, or one of a scenario. No function waits. Except for those of `ByteStream`, they throw
-/// std::runtime_error if the connection is lost.
+/// A non-blocking connection that Python uses for a login or a scenario. If the connection is lost, all methods except
+/// those of `ByteStream` throw std::runtime_error.
 class Wire final : public ByteStream {
   public:
-    /// Takes a connected socket that does not block.
+    /// Take ownership of a connected, non-blocking socket.
     explicit Wire(int fd);
     ~Wire() override;
 
     void start_tls(const loop::TlsContext& tls, const std::string& host);
     /// Continue the handshake, and return whether it is done.
     [[nodiscard]] bool handshake();
-    /// At most `count` bytes; none if none have arrived.
+    /// Read up to `count` bytes. The result is empty if no data is available.
     [[nodiscard]] std::string read(std::size_t count);
-    /// Returns how many bytes were taken.
+    /// Write data, and return the number of bytes accepted.
     [[nodiscard]] std::size_t write(const std::string& bytes);
     /// The server's certificate in DER; empty without TLS.
     [[nodiscard]] std::string peer_certificate() const;
@@ -70,23 +70,23 @@ class ServerEngine final : public engine::PhaseEngine {
     ServerEngine(const ServerPlan& plan, const OperationSource& source, Ask ask);
     ~ServerEngine() override;
 
-    /// Give a connection to a thread. `ticket` names it in `take_lost`.
+    /// Hand a logged-in connection to a thread. `ticket` identifies the connection in `take_lost`.
     void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const Words& login);
 
-    /// Becomes readable when a connection is lost.
+    /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_fd() const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> take_lost();
-    /// The ticket and the socket (or -1) of each connection that was closed without the answer to a call. The caller
-    /// must close the socket. A connection is here before it is in `take_lost`, and also after a forced stop.
+    /// Return the ID and socket (or -1) of each connection that was closed with a call in flight. The caller must close
+    /// the socket. A connection appears here before it does in `take_lost`, and also after a forced stop.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_unanswered();
 
-    /// Why no connection of a pool can be made, for the errors of calls that wait in vain; empty if one can.
+    /// Set the connect error to report for calls that time out waiting for this pool. An empty string clears it.
     void set_problem(std::uint32_t pool, const std::string& problem);
 
-    /// Pass news to the codec of each thread.
+    /// Broadcast an update to the codec of each thread.
     void tell(const Words& news);
 
-    /// What each thread has counted for each statement of a scenario, since the phase began.
+    /// Return each thread's counters for each scenario statement, since the start of the phase.
     [[nodiscard]] std::vector<StatementCounts> statement_counts();
 
     /// Close all connections. No thread may be running.

@@ -1,4 +1,4 @@
-// What the threads of a phase on a database server share, and their mail from and to Python.
+// State shared by the threads of a server engine, including their message queues to and from Python.
 #pragma once
 
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 
 namespace ycsbpy::servers {
 
-/// A queue from any threads to one, whose `fd` is readable when there is mail.
+/// A multi-producer, single-consumer queue whose `fd` is readable while it holds messages.
 template <class Letter>
 class Mailbox {
   public:
@@ -56,12 +56,12 @@ struct Arrival {
     Words login;
 };
 
-/// A second descriptor, which keeps the socket open; -1 if the process has too many.
+/// Duplicate a descriptor to keep its socket open. Returns -1 if the process has too many open files.
 [[nodiscard]] inline int duplicate(int socket) noexcept {
     return ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
 }
 
-/// A connection that was closed while a call waited for its answer. The server may still work on that call.
+/// A connection that was closed with a call in flight. The server may still be executing that call.
 struct Unanswered {
     std::uint64_t ticket = 0;
     loop::Fd socket;
@@ -81,9 +81,9 @@ class ServerShared final : public engine::SharedPhase {
     }
 
     ServerPlan plan;                                               ///< constant while threads run
-    std::vector<Mailbox<std::variant<Arrival, Words>>> mailboxes;  ///< of the threads: connections, and news
-    Mailbox<std::uint64_t> lost;                                   ///< of Python: the tickets of lost connections
-    Mailbox<Unanswered> unanswered;                                ///< of Python, which cancels their calls
+    std::vector<Mailbox<std::variant<Arrival, Words>>> mailboxes;  ///< to each thread: connections and updates
+    Mailbox<std::uint64_t> lost;                                   ///< to Python: the IDs of lost connections
+    Mailbox<Unanswered> unanswered;                                ///< to Python: calls to cancel on the server
 
   private:
     void wake_threads() noexcept override {

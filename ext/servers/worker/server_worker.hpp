@@ -1,8 +1,8 @@
-// One thread of the engine for database servers: its pools of connections, and the calls that wait for one.
+// One engine thread for a database server. It owns connection pools, and assigns waiting calls to free connections.
 //
-// The outcomes are those of `ycsbpy/databases/common/calls.py`. Only a scenario's statement is sent again, after a
-// conflict. A call that is given up closes its connection, because nobody knows what that will deliver next. Free
-// connections are used in turn, so that several servers get even load at any rate.
+// Outcomes follow `ycsbpy/databases/common/calls.py`. The worker retries only a scenario's statement, after a conflict.
+// Aborting a call closes its connection, whose protocol state is then unknown. Free connections are used round-robin,
+// so that several servers get even load at any rate.
 #pragma once
 
 #include <algorithm>
@@ -36,8 +36,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailbox);
     }
 
-    /// Take the connections that have arrived, and wait until their sessions take calls. If the phase begins later,
-    /// call this again every few seconds.
+    /// Adopt new connections, and wait until their sessions accept calls. If the phase starts later, call this again
+    /// every few seconds.
     void connect(std::int64_t until) override {
         const auto is_opening = [](const auto& connection) { return connection != nullptr && !connection->is_free; };
         for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {
@@ -64,7 +64,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                     connection->session().leave();
                     static_cast<void>(connection->send());
                 }
-            } catch (const std::runtime_error&) {  // it is closed all the same
+            } catch (const std::runtime_error&) {  // the connection is closed anyway
             }
         }
         _pools.clear();
@@ -81,22 +81,22 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     static constexpr std::int64_t kTickNs = 250'000'000;
     static constexpr std::int64_t kQuestionPauseNs = 50'000'000;
     static constexpr std::size_t kRoom = 256 * 1024;
-    static constexpr std::size_t kMostAtOnce = 100'000;  ///< so that a pass ends although calls fail without I/O
+    static constexpr std::size_t kMostAtOnce = 100'000;  ///< bounds a pass in which calls fail without I/O
     static constexpr int kBlockingReadUs = 10'000;
-    static constexpr std::int64_t kMaxBlockedNs = 20'000'000;  ///< the kernel rounds that timeout up to its timer tick
+    static constexpr std::int64_t kMaxBlockedNs = 20'000'000;  ///< `kBlockingReadUs` plus one kernel timer tick
 
     struct Pool {
         std::deque<Connection*> free;
-        std::deque<std::uint32_t> waiting;  ///< clients
-        std::int64_t next_question_ns = 0;  ///< when Python may be asked again which connections are outdated
-        bool is_matchable = false;          ///< whether it is in `_matchable`
+        std::deque<std::uint32_t> waiting;  ///< clients that wait for a connection
+        std::int64_t next_question_ns = 0;  ///< the earliest time to query Python for outdated connections
+        bool is_matchable = false;          ///< whether the pool is in `_matchable`
     };
 
     // ---- the loop
 
-    /// A thread with one client and one connection waits in `recv`, which saves one of three system calls. If the
-    /// response is slow or a deadline is near, the reactor takes over. So timeouts stay exact, and a stop is noticed
-    /// within `kMaxBlockedNs`.
+    /// Wait for events. A thread with one client and one connection blocks in `recv`, which saves one of three system
+    /// calls. It falls back to the reactor if the response is slow or a deadline is near. So timeouts stay exact, and a
+    /// stop is noticed within `kMaxBlockedNs`.
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) {
         static constexpr std::array<loop::Event, 1> kFirstIsReadable{{{loop::kReadable, {.u64 = 0}}}};
         const bool may_block =
@@ -154,7 +154,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Shared connections send all requests of the pass together.
+    /// Send the requests that shared connections have buffered in this pass, and destroy closed connections.
     void flush_all(std::int64_t) {
         match();
         while (!_due.empty()) {
@@ -165,7 +165,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             }
             connection.is_due = false;
         }
-        for (const std::uint32_t id : _closed) {  // no event of this pass names them any more
+        for (const std::uint32_t id : _closed) {  // no pending event refers to these IDs now
             _connections[id].reset();
             _unused_ids.push_back(id);
         }
@@ -208,7 +208,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         use(connection, [&] { _received_ns = connection.receive(_room); });
     }
 
-    /// Do something with a connection, and then all that follows from it.
+    /// Run `work` on a connection, then send its output, collect finished calls and update its pool. Closes the
+    /// connection on an error.
     template <class Work>
     void use(Connection& connection, Work&& work) {
         const bool was_busy = std::exchange(_is_busy, true);
@@ -227,7 +228,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _is_busy = was_busy;
     }
 
-    /// A connection that takes no further call has nothing to wait for.
+    /// Send now if the connection accepts no more calls. Otherwise defer to the end of the pass, to batch requests.
     void send_in_time(Connection& connection) {
         if (!connection.session().takes_call()) {
             send(connection);
@@ -284,8 +285,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// The calls on the connection end with this error. Python reports the loss and connects again, unless
-    /// the user has given up the phase.
+    /// Close a connection, and end its calls with this error. Python reports the loss and reconnects, except after a
+    /// forced stop.
     void close(Connection& connection, std::string_view error, std::string_view detail) {
         if (std::exchange(connection.is_closed, true)) {
             return;
@@ -314,15 +315,15 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _is_busy = was_busy;
     }
 
-    /// Let Python cancel what the server may still work on for a connection that is being closed.
+    /// Pass a closing connection to Python if it has requests in flight, so that Python cancels them on the server.
     void cancel_unanswered(Connection& connection) {
         if (connection.calls > connection.session().ended.size() || connection.session().is_preparing()) {
             _shared.unanswered.put({connection.ticket, loop::Fd(duplicate(connection.fd()))});
         }
     }
 
-    /// The message shows that a connection leads to the wrong server. `ycsbpy/databases/common/renewals.py` has the
-    /// rule.
+    /// Replace outdated connections after an error such as "read only" from the wrong server.
+    /// `ycsbpy/databases/common/renewals.py` selects the connections.
     void renew_connections(const Connection& misled, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[misled.pool];
         if (misled.is_closed || misled.is_outdated || now < pool.next_question_ns) {
@@ -348,7 +349,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     // ---- calls
 
-    /// The pool, for a change after which a call and a connection may match.
+    /// Return a pool, and schedule it for the next `match`.
     [[nodiscard]] Pool& changed(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
@@ -373,7 +374,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Give free connections to the calls that wait. Inside `use` and `close`, this is left to their callers.
+    /// Assign free connections to waiting calls. Does nothing inside `use` or `close`, whose callers run it afterwards.
     void match() {
         for (std::size_t steps = 0; !_is_busy && !_matchable.empty() && steps < kMostAtOnce; ++steps) {
             Pool& pool = _pools[_matchable.back()];
@@ -406,7 +407,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         begin_attempt(client, index);
     }
 
-    /// The backoff before a retry has ended.
+    /// Retry an operation whose backoff has expired.
     void timer_rang(Client& client, std::uint32_t index, std::int64_t now) {
         ++client.retries;
         renew(client, index, now);
@@ -476,14 +477,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     Context _context;
     std::unique_ptr<Codec> _codec;
-    std::vector<std::unique_ptr<Connection>> _connections;  ///< by their id
+    std::vector<std::unique_ptr<Connection>> _connections;  ///< indexed by ID
     std::vector<std::uint32_t> _unused_ids;
     std::vector<std::uint32_t> _closed;
     std::vector<Connection*> _due;
     std::deque<Pool> _pools;
     std::vector<std::uint32_t> _matchable;
     std::vector<std::byte> _room = std::vector<std::byte>(kRoom);
-    std::int64_t _received_ns = 0;  ///< when the current `use` has read its bytes; 0 if it has read none
+    std::int64_t _received_ns = 0;  ///< the time of the read in the current `use`, or 0
     std::int64_t _next_tick_ns = 0;
     bool _is_busy = false;
 };

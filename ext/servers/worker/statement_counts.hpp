@@ -1,4 +1,4 @@
-// What one thread of the engine has counted for one SQL statement of a scenario.
+// One engine thread's counters for one SQL statement of a scenario.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@ namespace ycsbpy::servers {
 
 struct StatementCounts {
     std::string text;
-    std::uint64_t calls = 0;  ///< that have ended, also those that never got a connection
+    std::uint64_t calls = 0;  ///< finished calls, including those that never got a connection
     std::uint64_t sent = 0;
     std::uint64_t succeeded = 0;
     std::int64_t sum_ns = 0;
@@ -20,7 +20,7 @@ struct StatementCounts {
     std::uint64_t empty_writes = 0;
     std::uint64_t bytes_read = 0;
     std::uint64_t bytes_written = 0;
-    std::uint64_t evictions = 0;  ///< of other statements from the prepared statement cache
+    std::uint64_t evictions = 0;  ///< statements that this one evicted from the prepared statement cache
 };
 
 }  // namespace ycsbpy::servers

@@ -1,4 +1,4 @@
-// The form in which a codec and the Python driver of its database talk: lists of byte strings.
+// The message format between a codec and its Python driver: a list of byte strings.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +10,10 @@ namespace ycsbpy::servers {
 
 using Words = std::vector<std::string>;
 
-/// Calls Python, from any thread. The first word of a question is its topic. Throws if Python raises.
+/// A callback into Python, usable from any thread. The first string is the query's topic. Throws if Python raises.
 using Ask = std::function<Words(const Words&)>;
 
-/// A word that Python has made of a number or a truth value.
+/// Parse an integer or boolean that Python has sent as a string.
 [[nodiscard]] inline std::uint64_t number(const std::string& word) {
     return std::stoull(word);
 }
