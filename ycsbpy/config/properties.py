@@ -72,7 +72,7 @@ def _share(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOT
 
 
 def _weight(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
-    """A part of the mix, which is scaled to a sum of 1."""
+    """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1e9)
 
 

@@ -1,4 +1,4 @@
-"""What a database supplies so that the native engine can run its phases. ``runner/engine.py`` uses it."""
+"""The interface that a database implements so that ``runner/engine.py`` can run its phases in the native engine."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ __all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError", "Reco
 
 
 class NeedsPythonError(NotSupportedError):
-    """The engine cannot connect, but the driver can. The text says why, like an ``obstacle``. The ``remedy`` lets
-    the engine connect."""
+    """Raised if the native engine cannot connect, but the Python driver can. ``remedy`` is advice for using the
+    engine."""
 
     def __init__(self, text: str, remedy: str = "") -> None:
         super().__init__(text)
@@ -33,7 +33,7 @@ class NeedsPythonError(NotSupportedError):
 
 @dataclass(frozen=True, slots=True)
 class NativeWork:
-    """What the engine would have to do. ``operations`` are names such as ``READ``, also for batches."""
+    """The features that a phase needs from the engine. ``operations`` are names such as ``READ``, also for batches."""
 
     operations: frozenset[str]
     batch: int = 1
@@ -42,90 +42,93 @@ class NativeWork:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordForm:
-    """What the engine can send of the operations that Python draws, within the driver's ``DataLimits``."""
+    """The constraints on Python-generated operations that the engine can send, beyond the driver's ``DataLimits``."""
 
     fields: Sequence[str]
-    """The configured ones."""
+    """The workload's configured field names."""
     is_plain_name: Callable[[str], object] = lambda _: True
-    """Whether the engine can send a field with this other name, which is printable."""
+    """Returns whether the engine supports a printable field name that is not among ``fields``."""
     names_in_values: bool = False
-    """Whether a record is one of TiKV's rows, in which other fields are stored with their names."""
+    """Whether extra fields are stored with their names inside the value, as in TiKV's rows."""
     text_values: bool = False
     """Whether values must be UTF-8 without NUL."""
     batch_obstacle: Callable[[Sequence[Operation]], str] = lambda _: ""
-    """Why the engine cannot send a batch, as words that follow "operation 7"; an empty string if it can."""
+    """Returns why the engine cannot send a batch, phrased to follow "operation 7", or an empty string."""
     are_statements: bool = False
-    """Whether Python draws an ``SqlCall`` instead of each ``Operation``."""
+    """Whether the queue holds ``SqlCall`` tuples instead of ``Operation`` objects."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SingleStatements:
-    """The only operation of a scenario's run, if it is one SQL statement that the engine can send."""
+    """A scenario operation that consists of one SQL statement, so that the engine can run it if it is the only one."""
 
     name: str
     kind: int
     draw: Callable[[Phase, int], SqlCall]
     place: str
-    """The line that sends the statement, such as ``oltp.py:12``."""
+    """The source location of the statement, such as ``oltp.py:12``."""
     events_without_rows: Mapping[str, int]
-    """What the operation counts with ``db.count`` if the statement finds no row."""
+    """The ``db.count`` events to record if the statement finds no row."""
     failure_without_rows: Result | None
     max_retries: int
-    """After conflicts."""
+    """The maximum number of retries after conflicts."""
 
 
 class NativeEngine(ABC):
-    """An engine for one database, with the helpers that answer its questions."""
+    """A native engine together with its Python background tasks, such as reconnects and topology queries."""
 
     engine: PhaseEngine
 
     @abstractmethod
     def connect(self, seconds: float) -> None:
-        """Learn where the servers are, and wait up to ``seconds`` for connections to them. This blocks, and is called
-        before the time of the phase starts. Raises ``ClusterError`` and ``NeedsPythonError``."""
+        """Discover the servers, and block for up to ``seconds`` while connecting to them before the phase starts.
+
+        Raises ``ClusterError`` or ``NeedsPythonError``.
+        """
 
     @abstractmethod
     def start(self) -> None:
-        """Answer questions until the engine stops. This is called after the engine has started."""
+        """Start the background tasks that handle the engine's queries. Called after the engine has started."""
 
     @abstractmethod
     def cancel(self) -> None:
-        """End the helpers' calls, also those of ``connect``, without waiting. Any thread may call this at any time."""
+        """Cancel the background tasks and a running ``connect``, without waiting. Thread-safe."""
 
     @abstractmethod
     def close(self) -> None:
-        """Wait until the helpers have ended. The engine has stopped."""
+        """Wait for the background tasks to end, after the engine has stopped."""
 
 
 class NativePath(ABC):
-    """The way of one driver into the engine."""
+    """Adapts a database driver to the native engine."""
 
     @abstractmethod
     def obstacle(self, work: NativeWork) -> str:
-        """Why the engine cannot do this work with the driver's settings; an empty string if it can. The driver need not
-        be open."""
+        """Return why the engine cannot run this phase, or an empty string. The driver need not be open."""
 
     @abstractmethod
     def record_form(self) -> RecordForm:
-        """How the engine writes the operations of a ``Workload`` class or a trace."""
+        """Return the constraints on operations from a ``Workload`` class or a trace."""
 
     @abstractmethod
     def phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        """Create an engine that runs one phase. With no ``threads``, the path chooses their number. ``plan`` has the
-        arguments of ``PhaseEngine``, and ``strict`` and ``repeats_writes`` of ``Engine``. The driver is open."""
+        """Create an engine for one phase. The driver must be open. If ``threads`` is 0, the adapter chooses the number.
+
+        ``plan`` has the arguments of ``PhaseEngine``, plus ``strict`` and ``repeats_writes`` of ``Engine``.
+        """
 
     def for_statements(self, work: SingleStatements) -> NativePath:
-        """The path that sends a scenario's statements instead of records. Only SQL servers have one."""
+        """Return an adapter that sends a scenario's statements instead of records. Only SQL servers support this."""
         raise NotImplementedError
 
     def call_counts(self) -> Mapping[str, CallCounts]:
-        """The counts of a scenario's statements that the engine has sent so far, by the name of their operation."""
+        """Return the counts of the scenario statements that the engine has sent so far, by operation name."""
         return {}
 
     def is_mistake(self, error: str) -> bool:
-        """Whether an error that the engine has counted is a programming error of the scenario."""
+        """Return whether an error name from the engine indicates a bug in the scenario."""
         return False
 
     def call_engine(self, table: str, clients: int) -> NativeEngine | None:
@@ -133,9 +136,9 @@ class NativePath(ABC):
         return None
 
     async def serve(self, engine: NativeEngine) -> None:
-        """Let a connected ``call_engine`` serve the driver's calls from now on."""
+        """Route the driver's calls through a connected engine from ``call_engine``."""
         raise NotImplementedError
 
     def answers_waited_ns(self) -> int:
-        """How long the answers to such calls have waited for Python's thread so far."""
+        """Return the total time that the engine's responses have waited for the Python thread."""
         return 0

@@ -10,14 +10,14 @@ from ycsbpy.processes.cpus import usable_cores
 __all__ = ["MAX_LOGINS", "WORKERS", "WORKERS_ON_HOST", "can_use_all_cores", "max_engine_threads", "max_logins"]
 
 MAX_LOGINS = 16
-"""More concurrent logins would overflow the server's queue of new connections."""
+"""The limit on concurrent logins. More would overflow the server's listen backlog."""
 
 WORKERS = ContextVar("workers", default=1)
 WORKERS_ON_HOST = ContextVar("workers on this host", default=1)
 
 
 def max_logins() -> int:
-    """How many connections this process may open at a time. More workers than ``MAX_LOGINS`` also take turns."""
+    """Return this process's share of the concurrent logins. With more than ``MAX_LOGINS`` workers, they take turns."""
     return max(1, MAX_LOGINS // WORKERS.get())
 
 
@@ -27,5 +27,5 @@ def can_use_all_cores() -> bool:
 
 
 def max_engine_threads() -> int:
-    """This process's share of the cores, within the CPU quota of a container."""
+    """Return this process's share of the cores, within a container's CPU quota."""
     return -(-usable_cores() // WORKERS_ON_HOST.get())

@@ -1,10 +1,10 @@
-"""Runs the clients of a phase in the native engine, for a database with a native path.
+"""Runs the clients of a phase in the native engine.
 
-Python gives the engine the plan, and reads its counts once per window. The database's helpers answer its questions.
-Apart from these questions, running operations never wait for the Python interpreter. The engine draws a built-in
-workload itself; Python draws others ahead (``look_ahead``).
+Python passes the plan to the engine, and reads its counts once per window. Running operations wait for the interpreter
+only for rare queries to the database's adapter. The engine generates built-in workloads itself; Python generates other
+workloads ahead of time (``look_ahead``).
 
-If the clients run in Python, the phase may get an engine that only serves their calls (``serving_engine``).
+If the clients run in Python, the phase may get an engine that only executes their calls (``serving_engine``).
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ _CONNECT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
 
 _PING_S = 1.0
-"""The pause between looks at the connections before the phase begins. A store waits three seconds for an answer."""
+"""The interval for polling connections before the phase starts. A store waits three seconds for a PING response."""
 
 
 @asynccontextmanager
@@ -56,10 +56,9 @@ async def ready_engine(
     sinks: Sinks,
     queue: OperationQueue | None = None,
 ) -> AsyncIterator[ReadyEngine]:
-    """Create an engine, and connect it to the servers before the time of the phase starts.
+    """Create an engine, and connect it to the servers before the phase starts.
 
-    It takes its operations from the ``queue``, if there is one. A stop ends the preparation. The phase then begins no
-    operation.
+    The engine takes its operations from ``queue``, if given. A stop cancels the setup, and no operation is started.
     """
     native = _make_engine(plan, path, workload, sinks, queue)
     try:
@@ -70,8 +69,8 @@ async def ready_engine(
 
 
 async def serving_engine(path: NativePath, table: str, stop: StopSignal, clients: int = 1) -> CountingEngine | None:
-    """Give a driver a new engine for calls from Python, prepared like that of ``ready_engine``. Return ``None`` if it
-    needs none, and after a stop."""
+    """Create and connect an engine for a driver's calls from Python. Return ``None`` if none is needed, or after a
+    stop."""
     if (native := path.call_engine(table, clients)) is None:
         return None
     await _prepare(native, stop)
@@ -93,25 +92,27 @@ def _cancel(native: NativeEngine) -> None:
 
 
 class EngineCounts(NamedTuple):
-    """What the engine has counted since the phase began. Latencies are in the recorders."""
+    """The engine's counters since the start of the phase. Latencies are in the recorders."""
 
     begun: int
     violations: int
     violation_example: str
     errors: Sequence[tuple[int, int, str, int, str]]
-    """Kind, outcome, name, count and an example."""
+    """The operation kind, outcome, name, count and an example message of each error."""
     lost_stores: Sequence[LostStore]
     stores: Mapping[int, StoreWindow]
-    """What each leader store answered since the last call."""
+    """The latencies and failures of each leader store since the last collection."""
     times: Sequence[tuple[int, str, int]] = ()
-    """Where the time went since the last call: kind, name and sum."""
+    """The time breakdown since the last collection: operation kind, component and total time."""
     keys: Sequence[tuple[bytes, int, int]] = ()
     """A sample of the requests since the last call: key, Region and store."""
 
 
 class EngineResult(NamedTuple):
-    """How a phase in the engine ended. ``given_up`` operations were too late to begin. ``stopped_by`` is empty if
-    nothing stopped it."""
+    """The result of a phase in the engine.
+
+    ``given_up`` counts operations that were too late to start. ``stopped_by`` is empty if the phase was not stopped.
+    """
 
     clients: ClientsResult
     begun: int
@@ -121,7 +122,7 @@ class EngineResult(NamedTuple):
 
 
 class CountingEngine:
-    """What an engine counts during a phase. One that serves calls records no operations, only requests."""
+    """Reads an engine's counters during a phase. An engine that executes Python's calls counts only requests."""
 
     def __init__(self, engine: PhaseEngine) -> None:
         self._engine = engine
@@ -133,7 +134,7 @@ class CountingEngine:
         """Add the latencies since the last call to the recorders, and return the other counts."""
         engine = self._engine
         engine.merge_into(recorder)
-        totals = engine.totals()  # read after the latencies, so that it includes all that have ended
+        totals = engine.totals()  # read after the latencies, to cover every recorded operation
         engine.merge_inner_into(inner_recorder)
         stores = {
             store_id: StoreWindow(CoarseCounts.unpack(service), failed)
@@ -158,8 +159,7 @@ class ReadyEngine(CountingEngine):
         self._stop = stop
 
     async def connected_until(self, begins: Callable[[], Coroutine[Any, Any, int]]) -> int:
-        """Wait for the start of the phase, and keep the connections open until then. Stores close connections on which
-        nobody answers their PINGs."""
+        """Wait for the phase to start. Meanwhile respond to PINGs, or the stores would close the connections."""
         waiting = asyncio.create_task(begins())
         try:
             while True:
@@ -171,7 +171,7 @@ class ReadyEngine(CountingEngine):
             waiting.cancel()
 
     async def close(self) -> None:
-        """Disconnect. ``run`` does that itself."""
+        """Close the connections. This is only needed if ``run`` is not called."""
         await to_its_end(self._native.close)
 
     async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
@@ -238,6 +238,6 @@ def _make_engine(
 
 
 def _kinds_to_record(batch_size: int) -> list[int]:
-    """The kind under which the engine counts each of the six kinds. Batches have their own kinds; scans have none."""
+    """Return the kind to record for each of the six operation kinds. Batches have their own kinds, except for scans."""
     kinds = list(OpKind)[:6]
     return [int(kind if batch_size == 1 or kind is OpKind.SCAN else kind.batch) for kind in kinds]

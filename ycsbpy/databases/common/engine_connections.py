@@ -1,4 +1,4 @@
-"""Makes the connections of the native engine before the time of a phase starts, and again when it loses one."""
+"""Opens the native engine's connections before a phase starts, and replaces the ones that it loses."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 
 
 class _Server(Protocol):
-    """The part of ``ServerPath`` that is needed here."""
+    """The part of ``ServerPath`` that ``EngineConnections`` uses."""
 
     renewals: Renewals
     ready_seconds: float
@@ -46,7 +46,7 @@ class _Server(Protocol):
 
 @dataclass(slots=True)
 class _Slot:
-    """The place of one connection. Its ticket in the engine is its index."""
+    """The state of one engine connection across reconnects. The engine identifies a slot by its index."""
 
     ticket: int
     pool: int
@@ -54,19 +54,18 @@ class _Slot:
     thread: int
     is_open: bool = False
     server: str = ""
-    """Where its last connection has led."""
+    """The server of the slot's latest connection."""
     rounds_before: int = 0
-    """What ``Renewals`` needs to know about that connection."""
+    """The value of ``Renewals.rounds`` when the latest connection was opened."""
     is_outdated: bool = False
-    """Whether the engine was told to close that connection, so that it is not lost."""
+    """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None
-    """That of its last connection's ``Wire``."""
+    """The callback that cancels the latest connection's running call on the server."""
     making: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
 class EngineConnections(NativeEngine):
-    """A native engine for a server, together with the connections that Python makes for it. This object is created on
-    the driver's event loop, and does its work there."""
+    """Manages the connections of a native server engine. It is created on the driver's event loop, and runs there."""
 
     engine: ServerEngine
 
@@ -78,7 +77,7 @@ class EngineConnections(NativeEngine):
         self._loop = asyncio.get_running_loop()
         self._slots: list[_Slot] = []
         self._pools: set[int] = set()
-        """Those whose lost connections are made again."""
+        """The active pools, whose lost connections are replaced."""
         self._max_logins = max_logins()
         self._at_once = asyncio.Semaphore(self._max_logins)
         self._opening: asyncio.Task[None] | None = None
@@ -105,7 +104,7 @@ class EngineConnections(NativeEngine):
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
     def outdated_tickets(self, ticket: int, message: str) -> list[int]:
-        """Which connections a thread must replace, now that one of them has got an answer such as "read only"."""
+        """Return the IDs of a thread's connections to replace after an error such as "read only"."""
         misled, renewals = self._slots[ticket], self._server.renewals
         if renewals.begin_round(misled.server):
             self._loop.call_soon_threadsafe(self._log.renewed, misled.server, message)
@@ -119,11 +118,11 @@ class EngineConnections(NativeEngine):
     # -- on the event loop
 
     def tell(self, news: Words) -> None:
-        """Pass news to the codec."""
+        """Send an update, such as a new slot map, to the codec of each engine thread."""
         self.engine.tell(news)
 
     def resize(self, sizes: Mapping[int, int]) -> None:
-        """Connect the pools that are new, and no longer those that are gone."""
+        """Connect new pools, and stop reconnecting the pools that are missing from ``sizes``."""
         self._add_pools(sizes)
         for slot in self._slots:
             self._make_again(slot)
@@ -139,7 +138,7 @@ class EngineConnections(NativeEngine):
     async def _open(self) -> None:
         if self._is_cancelled:
             return
-        with logging_to(self._log):  # also for the tasks and callbacks that follow from this one
+        with logging_to(self._log):  # inherited by the tasks and callbacks created here
             self._opening = asyncio.create_task(self._fill())
         await asyncio.wait([self._opening])
         if not self._opening.cancelled():
@@ -197,8 +196,10 @@ class EngineConnections(NativeEngine):
             slot.making = self._loop.create_task(self._keep_trying(slot))
 
     async def _keep_trying(self, slot: _Slot) -> None:
-        """Connect a slot, until that works or its pool is gone. A try keeps its place during the pause, so that
-        thousands of clients do not all try twice a second."""
+        """Reconnect a slot with backoff, until it succeeds or its pool is removed.
+
+        The login semaphore is held during the backoff, so that thousands of clients do not all retry twice a second.
+        """
         pause, server_before = _FIRST_PAUSE_S, slot.server
         while not slot.is_open and slot.pool in self._pools:
             async with self._at_once:

@@ -1,4 +1,4 @@
-"""The way of a database server into the native engine: what each database supplies for its codec in ``ext/``."""
+"""The base class that connects a database's Python driver to its codec in the native engine (``ext/servers/``)."""
 
 from __future__ import annotations
 
@@ -30,38 +30,40 @@ if TYPE_CHECKING:
 __all__ = ["ServerPath"]
 
 _CLIENTS_PER_THREAD = 16
-"""With fewer, a thread sleeps and wakes for most operations, and each needs more CPU."""
+"""The minimum number of clients per shared thread. With fewer, most operations cost a sleep and a wake-up."""
 _MAX_DEDICATED_THREADS = 64
 """The maximum number of clients that get a thread each. Every thread has its own histograms and file descriptors."""
 _KEEP, _CLOSE, _RENEW = range(3)
-"""``After`` in ``ext/servers/worker/context.hpp``."""
+"""The actions on a connection after an error, matching the enum in ``ext/servers/worker/context.hpp``."""
 
 
 class ServerPath(NativePath):
-    """Prepares the native engine for one server: it logs in, and answers the codec's questions. One phase has one
-    object. The engine calls ``meaning`` and ``answer`` on its own threads, and waits for them."""
+    """Logs in for the native engine, and handles its codec's queries. Each phase has its own instance.
+
+    Engine threads call ``meaning`` and ``answer`` synchronously.
+    """
 
     codec: str
     longest_message = 1 << 30
-    """A connection is closed if one message of a reply has more bytes."""
+    """The size limit of a reply message in bytes. A larger message closes the connection."""
     needs_all: ClassVar[bool] = True
-    """Whether the phase begins only with all connections. If not, each thread needs one in each pool."""
+    """Whether all connections must be open before the phase starts. If not, each thread needs one in each pool."""
     wrong_server: ClassVar[frozenset[str]] = frozenset()
-    """The names of further errors after which connections are made again."""
+    """Additional error names that indicate a failover, and so trigger a reconnect."""
 
     place: str
-    """For messages, such as ``mysql at 127.0.0.1:3306``."""
+    """The server's name in messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float
-    """The time limit of a call."""
+    """The timeout of a call."""
     connect_seconds = 10.0
     ready_seconds = 0.0
-    """Raises the connect timeout to this many seconds, for connections that prepare many statements at login."""
+    """The minimum time to wait for connections to become ready, for sessions that prepare many statements first."""
     renewals = Renewals()
-    """The object of the driver's connections."""
+    """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
     """The number of clients per core up to which a thread for each client is faster on this server."""
 
-    # -- set before the engine asks anything
+    # -- set before the engine's first query
     table: str
     is_load: bool
     batch: int
@@ -86,34 +88,37 @@ class ServerPath(NativePath):
         return self.threads(clients)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
-        """The connections of each pool. Threads get blocks of consecutive numbers, and each gets at least one."""
+        """Return the number of connections in each pool. Every thread gets a consecutive range of at least one."""
         return {0: clients}
 
     async def prepare(self) -> None:
-        """Called before the first connection of a phase is made."""
+        """Do any setup that is needed before the phase's first connection."""
 
     @abstractmethod
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        """Connect the wire to the server of this connection, and log in. Return what the codec needs for its session.
-        This is called again whenever the engine has lost the connection. Raises ``NeedsPythonError`` for a rare login,
-        and any other exception for a failure."""
+        """Connect and log in, also after a lost connection. Return the arguments for the codec's session.
+
+        Raises ``NeedsPythonError`` if the engine does not support this login, and any other exception for a failure.
+        """
 
     @abstractmethod
     def meaning(self, code: str, message: str) -> Result | None:
-        """Like the ``refusal`` of ``Calls``. It must depend only on the code. The outcome ``NOT_FOUND`` means that the
-        table does not exist."""
+        """Convert a server error to a result, or return ``None`` if the connection must be closed.
+
+        The engine caches the result by ``code``. The outcome ``NOT_FOUND`` means that the table does not exist.
+        """
 
     @abstractmethod
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
-        """Answer a question of the codec."""
+        """Handle a query from the codec, for example for its settings or an SQL text."""
 
     def server_of(self, wire: Wire) -> str:
-        """The one server that a wire leads to, in the form of ``place``, which may name several."""
+        """Return the name of the server that ``wire`` is connected to, for messages."""
         database, _, addresses = self.place.partition(" at ")
         return f"{database} at {wire.address or addresses}"
 
     def lost(self, pool: int) -> None:
-        """The engine has lost a connection, or it could not be made."""
+        """Handle a lost connection or a failed reconnect in this pool."""
 
     def phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
@@ -140,7 +145,7 @@ class ServerPath(NativePath):
         return self.connections
 
     async def logged_in(self, wire: Wire, pool: int, number: int) -> Words:
-        """``log_in`` within its time limit. Raises ``ClusterError`` and ``NeedsPythonError``."""
+        """Call ``log_in`` with the connect timeout. Raises ``ClusterError`` or ``NeedsPythonError``."""
         try:
             async with asyncio.timeout(self.connect_seconds):
                 return await self.log_in(wire, pool, number)

@@ -1,6 +1,6 @@
-"""etcd in the native engine (``ext/servers/etcd``). Each thread has one connection to each member.
+"""The engine adapter for etcd (``ext/servers/etcd``). Each engine thread has one connection to each member.
 
-The driver's own channel finds out whether a member can serve, and logs in. The engine uses its token.
+The Python driver's channel checks a member's health and logs in. The engine reuses its auth token.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["EtcdPath"]
 
 _CLIENTS_PER_THREAD = 256
-"""The calls of a thread share its system calls, so fewer clients would need more CPU for each operation."""
+"""The minimum number of clients per thread. Their calls share system calls, so fewer need more CPU per operation."""
 
 
 class EtcdPath(ServerPath):
@@ -45,7 +45,7 @@ class EtcdPath(ServerPath):
         self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()
         self.place = "etcd at " + ",".join(member.address for member in members.connectors)
         self.seconds = config.number("etcd.timeout")
-        self.connect_seconds = 3 * members.connector.seconds  # to check the channel, to replace it, and for the wire
+        self.connect_seconds = 3 * members.connector.seconds  # health check, new channel, and engine connection
 
     def obstacle(self, work: NativeWork) -> str:
         return super().obstacle(work) or json_obstacle(self._config)
@@ -73,7 +73,7 @@ class EtcdPath(ServerPath):
         return member.address, member.tls is not None, token, round(member.seconds * 1000), *needs_login
 
     def meaning(self, code: str, message: str) -> Result | None:
-        """``code`` is the name of a status and then the message, because the meaning depends on both."""
+        """Convert a gRPC error to a result. ``code`` holds the status name and the message, because both matter."""
         return status_result(grpc.StatusCode[code.partition(" ")[0]], message)
 
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:

@@ -1,5 +1,4 @@
-"""MongoDB's way into the native engine, whose codec is ``ext/servers/mongodb/``. PyMongo still watches which server is
-the primary."""
+"""The engine adapter for MongoDB (``ext/servers/mongodb/``). PyMongo still tracks which server is the primary."""
 
 from __future__ import annotations
 
@@ -48,13 +47,13 @@ _ANY_VALUE = re.compile(
     "|tlsDisableOCSPEndpointCheck|tlsInsecure|uuidRepresentation|w|waitQueue.*|wTimeoutMS",
     re.IGNORECASE,
 )
-"""The options of a URL that the engine honours, or that change no command."""
+"""The URL options that the engine supports with any value, or that do not affect commands."""
 _VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
 _WIRE_VERSION_OF_4_2 = 8
 
 
 def is_plain_name(field: str) -> bool:
-    """Whether MongoDB takes the name of a field as it is, and does not interpret it."""
+    """Return whether a field name has no special meaning in MongoDB."""
     return field != "_id" and "." not in field and not field.startswith("$")
 
 
@@ -90,7 +89,7 @@ class MongoPath(ServerPath):
 
     async def prepare(self) -> None:
         url = self._config.text("mongodb.url")
-        parts = await asyncio.to_thread(parse_uri, url if "://" in url else f"mongodb://{url}")  # it may ask the DNS
+        parts = await asyncio.to_thread(parse_uri, url if "://" in url else f"mongodb://{url}")  # may query DNS
         options = {name.lower(): value for name, value in parts["options"].items()}
         options = {"username": parts["username"], "password": parts["password"], **options, **self._given}
         if options.get("loadbalanced"):
@@ -103,7 +102,7 @@ class MongoPath(ServerPath):
             self._tls = self._tls_context(of_pymongo, options)
 
     def _tls_context(self, of_pymongo: SSLContext, options: Mapping[str, Any]) -> TlsContext:
-        """The engine checks as much of the server's certificate as PyMongo does."""
+        """Build the engine's TLS context, with the same certificate verification as PyMongo's."""
         config, ca = self._config, "mongodb.tls_ca_file"
         if options.get("tlscafile"):
             config = config.with_value(ca, options["tlscafile"], "mongodb.url")
@@ -144,22 +143,22 @@ class MongoPath(ServerPath):
         self._connector.kill(session)
 
     def _is_direct(self) -> bool:
-        """Whether the URL names one server, whatever its role."""
+        """Return whether the URL selects a direct connection to one server, whatever its role."""
         return self._client.topology_description.topology_type_name == "Single"
 
     async def _servers(self) -> list[tuple[str, Any]]:
-        """The primary, or the routers of a sharded cluster."""
+        """Return the address of the primary, or the addresses of a sharded cluster's routers."""
         while True:
             known = self._client.topology_description.server_descriptions()
             if found := [address for address, server in known.items() if server.is_writable or self._is_direct()]:
                 return sorted(found)
             try:
-                await self._client.admin.command("ping")  # it waits for a primary
+                await self._client.admin.command("ping")  # waits for a primary
             except PyMongoError as error:
                 raise ConnectionError(reason_of(error)) from None
 
     def meaning(self, code: str, message: str) -> Result | None:
-        """The codec joins the kind of the error, its number and its name."""
+        """Convert a server error to a result. ``code`` holds the error's kind, number and name, separated by spaces."""
         kind, number, name = code.split(" ", 2)
         error: Document = {"code": int(number), "errmsg": message}
         if name:
@@ -172,5 +171,5 @@ class MongoPath(ServerPath):
 
 
 def _elements(document: Document) -> bytes:
-    """The document without its length and its end."""
+    """Encode a document as BSON elements, without the length prefix and the terminator."""
     return bson.encode(document)[4:-1]

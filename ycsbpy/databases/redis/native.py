@@ -1,4 +1,4 @@
-"""Redis in the native engine (``ext/servers/redis/``). Each master of a cluster has a pool; the router finds them."""
+"""The engine adapter for Redis (``ext/servers/redis/``). Each master of a cluster has its own connection pool."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class RedisPath(ServerPath):
         self._is_hash = config.text("redis.datatype") == "hash"
         self._lock = threading.Lock()
         self._addresses: list[Address] = []
-        """By the number of their pool."""
+        """The node address of each pool."""
         self._used: set[int] = set()
         """The pools of the masters, and of the nodes to which they have redirected calls."""
         self._ranges: list[int] = []
@@ -67,9 +67,11 @@ class RedisPath(ServerPath):
         )
 
     def _batch_obstacle(self, rows: Sequence[Operation]) -> str:
-        """Why the engine cannot send a batch; empty if it can. The codecs keep the updates of one key in their order
-        only if these look like those of a built-in workload: all have the same fields, or each has one field of
-        several."""
+        """Return why the engine cannot send a batch, or an empty string.
+
+        The codecs preserve the order of updates to one key only in the forms that built-in workloads generate: all
+        updates have the same fields, or each has one field of several.
+        """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""
         first_fields: dict[bytes, list[str]] = {}
@@ -130,7 +132,7 @@ class RedisPath(ServerPath):
         self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
 
     def _take_slots(self) -> bool:
-        """Copy the router's ranges of slots, and return whether they have changed."""
+        """Copy the router's slot ranges, and return whether they have changed."""
         with self._lock:
             ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.ranges()]
             words = [number for each in ranges for number in each]

@@ -1,4 +1,4 @@
-"""What the engine's codecs for SQL servers get from the driver: statements, errors, addresses and logins."""
+"""The engine adapter for SQL servers, which supplies SQL texts and classifies errors."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 __all__ = ["SqlPath"]
 
 _DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
-"""The measured limits for a local server, by codec (``docs/performance.md``)."""
+"""The clients per core up to which each gets its own thread on a local server, by codec (``docs/performance.md``)."""
 
 
 class SqlPath(ServerPath):
-    """What the paths of MySQL and PostgreSQL share. A subclass logs in."""
+    """The base class of the MySQL and PostgreSQL adapters. Subclasses implement the login."""
 
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
@@ -62,7 +62,7 @@ class SqlPath(ServerPath):
         return result
 
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
-        """``ext/servers/sql/statements.hpp`` has the questions."""
+        """Return the settings or the SQL text that ``ext/servers/sql/statements.hpp`` requests."""
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":
             prepared = STATEMENTS if dialect.names_statements else 0

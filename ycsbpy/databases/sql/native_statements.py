@@ -1,6 +1,6 @@
-"""The way of a scenario's single statements into the native engine (``ext/servers/sql/single_statements.hpp``).
+"""The engine adapter for scenario operations that are one SQL statement (``ext/servers/sql/single_statements.hpp``).
 
-Errors and counts mean the same as for a scenario's coroutines, so a result does not depend on the path.
+Errors and counts have the same meaning as when the scenario runs in Python.
 """
 
 from __future__ import annotations
@@ -32,11 +32,12 @@ if TYPE_CHECKING:
 __all__ = ["StatementPath"]
 
 _DRAWS_PER_STATEMENT = 20
-"""Enough to meet the statement of each table. Any other statement is prepared at its first use."""
+"""Enough samples to find the statement of each table. A statement that is missed is prepared at its first use."""
 
 
 class StatementPath(ServerPath):
-    """Connects in the same way as ``records``, which is the path of the built-in workloads."""
+    """Runs a scenario's statements in the engine. Logins are delegated to ``records``, the adapter for YCSB
+    workloads."""
 
     ready_seconds = 60.0
 
@@ -64,7 +65,7 @@ class StatementPath(ServerPath):
         await self._records.prepare()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        """A connection that replaces a lost one prepares each statement at its first use, because a client waits."""
+        """Log in. Only a slot's first connection prepares statements ahead, because a client waits for a reconnect."""
         login = await self._records.log_in(wire, pool, number)
         prepares_ahead = number not in self._connected and self._channels.most_prepared() > 0
         self._connected.add(number)
@@ -133,7 +134,7 @@ class StatementPath(ServerPath):
 
 
 def _find_statements(work: SingleStatements) -> list[str]:
-    """Draw operations until no new statement is to be expected."""
+    """Return the distinct SQL texts, by sampling operations until a new text is unlikely."""
     texts: dict[str, None] = {}
     number = 0
     while number <= _DRAWS_PER_STATEMENT * len(texts):
