@@ -1,4 +1,4 @@
-"""The types of the counts of a phase. ``measure.summary`` publishes them."""
+"""The data classes for a phase's counters, which ``measure.summary`` re-exports."""
 
 from __future__ import annotations
 
@@ -61,17 +61,17 @@ class Attempts:
 
 
 CLIENT_BOUND = 0.9
-"""If a thread of the client is busy for this share of its time, the client is the limit."""
+"""The utilisation of a client thread from which the client counts as the bottleneck."""
 WAITING_SHARE = 0.2
-"""A client that waits for a core for this share of its time runs on a busy machine."""
+"""The fraction of time spent waiting for a core from which the client's machine counts as busy."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientLoad:
-    """How busy the busiest thread of the client was, as shares of its time from 0 to 1.
+    """The utilisation of the client's busiest thread, as fractions of its lifetime.
 
-    ``cpu`` is the share on a CPU. ``waiting`` is the share in which it was ready to run, but other programs used the
-    CPUs. In the remaining time the thread waited for the cluster, or for the next operation to be due.
+    ``cpu`` is the time on a CPU. ``waiting`` is the time in which the thread was runnable, but had no CPU. For the
+    rest, it waited for the database or for the next operation to be due.
     """
 
     threads: int
@@ -98,7 +98,7 @@ class ClientLoad:
 
 
 def load_text(load: ClientLoad) -> str:
-    """``36% busy``, or on a busy machine ``38% busy, waits for a core 54% of the time``."""
+    """Format the client's utilisation: ``36% busy``, or ``38% busy, waits for a core 54% of the time``."""
     if load.waiting < WAITING_SHARE:
         return f"{load.cpu + load.waiting:.0%} busy"
     return f"{load.cpu:.0%} busy, waits for a core {load.waiting:.0%} of the time"
@@ -116,7 +116,7 @@ class LoadGenerator:
 
     @property
     def text(self) -> str:
-        """One line about it."""
+        """A one-line summary of this load generator's throughput and CPU usage."""
         where = f" on {self.host}" if self.host else ""
         limit = ", which limited its throughput" if self.load is not None and self.load.is_limit else ""
         busy = f", busiest thread {load_text(self.load)}{limit}" if self.load is not None else ""
@@ -131,7 +131,7 @@ class Series:
     service: LatencyCounts
     response: LatencyCounts | None = None
     name: str = field(default="", compare=False, kw_only=True)
-    """Its key in ``Summary.series``."""
+    """The key of this series in ``Summary.series``."""
 
     @property
     def count(self) -> int:
@@ -154,8 +154,11 @@ class Series:
 
 @dataclass(frozen=True, slots=True)
 class ErrorCount:
-    """How often operations of one kind failed with an error. ``example`` is the message of the first failure.
-    ``is_mistake`` says that a scenario's code has raised the error, or has sent a call that the server finds wrong."""
+    """The number of operations of one kind that failed with one error.
+
+    ``example`` is the message of the first failure. ``is_mistake`` marks a script error: the scenario raised an
+    exception, or sent an invalid call.
+    """
 
     kind: str
     outcome: str

@@ -1,4 +1,4 @@
-"""What readers must know before they compare runs: the client's part in the figures, and what intervals rest on."""
+"""Warnings for comparisons of runs: client-side effects, and the limits of the confidence intervals."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "pa
 
 
 class ClientPath(NamedTuple):
-    """Where the clients of a run ran, as in ``Summary``. ``engine`` is empty if that is not known."""
+    """Whether a run's clients ran in the native engine or in Python, and why. ``engine`` is empty if unknown."""
 
     engine: str = ""
     why_python: str = ""
@@ -62,7 +62,7 @@ class ClientPath(NamedTuple):
 
 
 def different_paths(runs: Iterable[tuple[str, ClientPath]]) -> str:
-    """A sentence about these names and their paths; empty if all ran in the same place."""
+    """Return a warning if some runs used the native engine and others Python; otherwise an empty string."""
     names: dict[ClientPath, list[str]] = {}
     for name, path in runs:
         if path.engine in _PLACES:
@@ -87,7 +87,7 @@ def different_engine_threads(runs: Iterable[Summary]) -> str:
 
 
 class Hits(NamedTuple):
-    """The share of a run's requests that found their row. A request that finds none is far less work."""
+    """The fraction of a run's requests that found their row. A miss is far less work for the server."""
 
     share: float = 1.0
     operations: int = 1
@@ -99,7 +99,7 @@ class Hits(NamedTuple):
 
 
 def different_hits(sides: Iterable[Sequence[Hits]]) -> str:
-    """A sentence if the runs of one side found fewer of their rows than chance explains; otherwise empty."""
+    """Return a warning if the hit ratios of the groups of runs differ significantly; otherwise an empty string."""
     totals = [Hits(fmean(run.share for run in runs), sum(run.operations for run in runs)) for runs in sides if runs]
     low, high = min(totals, default=Hits()), max(totals, default=Hits())
     error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
@@ -109,7 +109,7 @@ def different_hits(sides: Iterable[Sequence[Hits]]) -> str:
 
 
 def is_limited_by_client(named: NamedDocument) -> bool:
-    """Whether the database would have done better with a faster client."""
+    """Return whether the client, rather than the database, was the bottleneck of a run."""
     run, capacity = named.run, named.document.capacity
     if capacity is not None:
         return capacity.limit is Limit.CLIENT
@@ -120,7 +120,7 @@ def is_limited_by_client(named: NamedDocument) -> bool:
 
 
 def assumed_spread(runs: int) -> str:
-    """What intervals rest on if a side has only this number of runs; empty if these are enough to measure it."""
+    """Return a warning if there are too few runs to measure the variance between them; otherwise an empty string."""
     if runs >= _ENOUGH_RUNS:
         return ""
     basis = "one run, the intervals rest" if runs == 1 else "two runs, the intervals rest mostly"
@@ -128,8 +128,11 @@ def assumed_spread(runs: int) -> str:
 
 
 def detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
-    """Say which regression the comparisons without a proven change could have found, and how many repetitions a small
-    one needs. Each side had so many ``runs``. The changes are of the throughput, or of the named ``latency``."""
+    """Describe the smallest regression that these runs could detect, and the repetitions needed for a small one.
+
+    Only insignificant ``changes`` count. They refer to the throughput, or to the named ``latency``. ``runs`` is the
+    number of runs per side.
+    """
     unproven = [each for each in changes if each.low <= 0 <= each.high]
     if not (bounded := [each for each in unproven if math.isfinite(each.detectable_factor)]):
         is_short = any(math.isinf(each.noise) for each in unproven)
@@ -148,7 +151,7 @@ def detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -
 
 
 def some_of(names: Iterable[str]) -> str:
-    """A list of the first few names: ``a, b, c, d and 2 more``."""
+    """Format the first few names: ``a, b, c, d and 2 more``."""
     distinct = list(dict.fromkeys(names))
     text = ", ".join(distinct[:_MOST_NAMES])
     if len(distinct) > _MOST_NAMES:

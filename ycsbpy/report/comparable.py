@@ -1,4 +1,4 @@
-"""Says which variants of a sweep may be compared: those that run one test on data of one size, and really differ."""
+"""Decides which variants of a sweep are comparable: the same test and data size, but different effective settings."""
 
 from __future__ import annotations
 
@@ -46,21 +46,21 @@ def by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
 
 
 def different_work(variants: Sequence[Variant]) -> str:
-    """Say how the work of variants with the same test and data size differed; empty if it did not."""
+    """Describe how variants of the same test differed in their statements or hit ratios, or return an empty string."""
     if has_changed_statements(variants):
         return "the runs sent different statements"
     return different_hits([facts_of(point).hits for point in each.points] for each in variants)
 
 
 def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
-    """The name of each variant that differs from another one only in settings without effect, with the reason."""
+    """Find variants that differ from another only in ineffective settings. Return the reason by variant name."""
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
     reasons = {name: text for _, point in points.values() for name, text in facts_of(point).unused.items()}
     groups: dict[object, dict[str, dict[str, str]]] = {}
     for variant, point in points.values():
         facts, settings = facts_of(point), {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
-        # A run reports an unused setting only if the user has set it, so defaults follow the other runs.
+        # A run reports an unused setting only if the user set it. For defaults, rely on the other runs.
         ignored = facts.unused.keys() | (reasons.keys() - facts.properties.keys())
         effective = frozenset(item for item in settings.items() if item[0] not in ignored)
         groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
@@ -72,7 +72,7 @@ def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
 
 
 def server_variable(variants: Sequence[Variant]) -> str:
-    """The name of the variable that chooses the server; empty if there is none."""
+    """Return the name of the sweep variable that selects the server, or an empty string."""
     varied = differing([variant.values for variant in variants])
     names = [name for name in varied if name in ("database", SERVER) or name.endswith((".pd", ".host", ".port"))]
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
@@ -80,7 +80,7 @@ def server_variable(variants: Sequence[Variant]) -> str:
 
 
 def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
-    """Pairs of a variant on the first server and the same variant on another server."""
+    """Pair each variant on the first server with the same variant on every other server."""
     if not (variable := server_variable(variants)):
         return []
     by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
@@ -89,13 +89,13 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
 
 
 def level_for_servers(variants: Sequence[Variant], figure: str) -> float:
-    """The significance level of one comparison of servers. All comparisons of a figure share one level."""
+    """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
     level = THROUGHPUT_LEVEL if figure in (RATE, "tpmc") else _LATENCY_LEVEL
     return level / pairs if (pairs := len(server_pairs(variants))) else LEVEL
 
 
 def shared_noise(variants: Sequence[Variant], figure: str) -> SharedNoise:
-    """What the repetitions of all variants show about the noise of a figure."""
+    """Estimate a metric's run-to-run noise from the repetitions of all variants."""
     variable = server_variable(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
@@ -104,5 +104,5 @@ def shared_noise(variants: Sequence[Variant], figure: str) -> SharedNoise:
 
 
 def throughput_figure(variants: Sequence[Variant]) -> str:
-    """The figure by which people compare the throughput of these variants: tpmC if they have it, or else the rate."""
+    """Return the name of the throughput metric: tpmC if all variants have it, and otherwise the rate."""
     return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else RATE

@@ -1,4 +1,4 @@
-"""Compares the documents of old and new runs: the rate and the latencies of each kind of operation, or the capacity."""
+"""Compares the reports of old and new runs: throughput and latencies by operation kind, or capacity."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ __all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_do
 
 RANKS = (50.0, 99.0, 99.9)
 _LATENCY_LEVEL = 0.02
-"""The latencies that no gate judges share this significance level."""
+"""The significance level shared by all latencies that no ``--fail-on`` condition covers."""
 _RECOMMENDED_S = 120
 _MOST_RUNS = 30
 _MOST_DIFFERENCES = 12
@@ -47,14 +47,15 @@ _MOST_DIFFERENCES = 12
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The names of the compared files, and a row for each figure. ``warnings`` are to be shown before the figures: old
-    runs that failed, and settings that differ. ``notes`` name the statement whose time differs most, and say
-    how to get better answers.
+    """The result of comparing old and new runs, with a row for each metric.
 
-    Two things count against a new run, whatever its figures are: ``failed`` has the worst problem of each new run that
-    failed, and ``behind`` has those that did not keep up with the target, although the old runs did.
+    ``old`` and ``new`` are file names. ``warnings``, shown first, list failed old runs and differing settings.
+    ``notes`` name the statement whose time changed most, and explain how to get more conclusive results.
 
-    ``labels`` are those of the old and the new runs, or empty. With ``is_service``, latencies are without waiting.
+    Two fields count against the new runs regardless of their metrics: ``failed`` has the worst problem of each failed
+    run, and ``behind`` has the runs that missed a target rate which the old runs reached.
+
+    ``labels`` has the labels of both sides, or empty strings. With ``is_service``, latencies are service times.
     """
 
     old: tuple[str, ...]
@@ -73,12 +74,12 @@ class Comparison:
 
     @property
     def checks(self) -> list[Check]:
-        """Each condition with each of its figures."""
+        """One check for each pair of a condition and a metric that it covers."""
         return _checks(self.conditions, self.rows)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """What the gate found, the worst first. Without conditions, there is no gate."""
+        """The problems that the regression gate found, worst first. Empty without conditions."""
         return worst_first([*self.failed, *condition_problems(self, self.conditions)]) if self.conditions else ()
 
     @property
@@ -94,8 +95,10 @@ def compare_documents(
     *,
     fail_inconclusive: bool = False,
 ) -> Comparison:
-    """Compare the last phases: the rate, the usual percentiles, and those of ``conditions``. Raises ``UsageError`` if
-    the runs have nothing in common, or not what a condition is about."""
+    """Compare the last phase of each report: throughput, the default percentiles, and those in ``conditions``.
+
+    Raises ``UsageError`` if the runs have no operations in common, or lack a condition's metric.
+    """
     if fail_inconclusive and not conditions:
         raise UsageError("--fail-inconclusive needs a condition; add for example --fail-on 'p99 +20%'")
     runs = [*old, *new]
@@ -145,8 +148,10 @@ def compare_documents(
 
 
 def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> list[Problem]:
-    """Return a problem for each forbidden change that is proven, and for each that the runs cannot exclude. A new run
-    that did not keep up with the target violates each condition."""
+    """Return a problem for each condition that is violated or inconclusive.
+
+    A new run that missed its target rate violates every condition.
+    """
     problems = list(comparison.behind) if conditions else []
     for condition in conditions:
         checks = _checks([condition], comparison.rows)
@@ -163,7 +168,7 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
     return problems
 
 
-# ---- the figures
+# ---- metrics
 
 
 def _checks(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list[Check]:
@@ -171,14 +176,14 @@ def _checks(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list
 
 
 def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: float | None) -> float:
-    """The smallest change of a figure that matters."""
+    """Return the smallest relative change of a metric that matters, given the conditions."""
     return min([NARROW, *(each.share for each in conditions if each.concerns(kind, rank))])
 
 
 def _rows(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn], *, service: bool
 ) -> tuple[list[ComparisonRow], list[ComparisonRow]]:
-    """The ``rows`` and the ``overall`` rows of a comparison."""
+    """Compare all metrics. Return the rows by operation kind, and the rows for all operations together."""
     runs = [*old, *new]
     kinds = sorted(set.intersection(*(each.kinds for each in runs)))
     if len({each.run.phase for each in runs}) > 1 or not kinds:
@@ -223,7 +228,7 @@ def _overall_rows(
 def _capacity_rows(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn]
 ) -> list[ComparisonRow]:
-    """The row that compares the rates which searches have found; none if the new ones found no rate, and so failed."""
+    """Compare the rates that capacity searches found. Return no row if the new searches found no rate."""
     for each in (*old, *new):
         if each.document.capacity is None:
             raise UsageError(f"{each.name} has no capacity; compare runs with runs, and searches with searches")
@@ -241,7 +246,7 @@ def _rate_row(
     return ComparisonRow(kind, None, change)
 
 
-# ---- what has to be said beside them
+# ---- warnings and notes
 
 
 def _label(side: Sequence[NamedDocument]) -> str:
@@ -250,7 +255,7 @@ def _label(side: Sequence[NamedDocument]) -> str:
 
 
 def _failure(named: NamedDocument) -> Problem | None:
-    """The worst problem of a run that failed, or a warning if operations failed and were allowed to."""
+    """Return the worst problem of a failed run, or a warning if it had tolerated errors."""
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_figures:
@@ -313,7 +318,7 @@ def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    """A warning if only some of the runs wrote to Redis as an earlier release did."""
+    """Yield a warning if only some of the runs wrote to Redis with the Lua scripts of an earlier release."""
     drivers = {each.name: each.document.driver for each in runs}
     on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
     older = [name for name in on_hiredis if "writes" not in drivers[name]]
@@ -326,7 +331,7 @@ def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
     clusters = {each.document.cluster.get("cluster_id") for each in runs}
-    is_same = len(clusters) == 1 and None not in clusters  # found in another way, for example with --pd
+    is_same = len(clusters) == 1 and None not in clusters  # the same cluster, however it was addressed
     kinds = ["" if is_same else each.document.cluster.get("kind", "") for each in runs]
     settings = [{**each.settings, "cluster": kind} for each, kind in zip(runs, kinds, strict=True)]
     servers = dict.fromkeys(each.document.driver.get("server") or each.document.database for each in runs)
@@ -348,7 +353,7 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
 def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if unequal := unequal_writes((each.name, setup_of(each.run)) for each in runs if has_writes(each.run)):
         yield unequal
-    diagnoses = [each.run.diagnosis for each in runs]  # those of stores are compared in full
+    diagnoses = [each.run.diagnosis for each in runs]  # TiKV's settings are compared separately
     for name, values in different_settings(
         [each.setup for each in diagnoses if each and (counters_of(each) or not each.stores)]
     ).items():
@@ -365,7 +370,7 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
 
 
 def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
-    """If no change of the whole is proven, a statement's time must at least have doubled or halved."""
+    """Name the statement whose time changed most. Without a significant overall change, it must differ twofold."""
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
     before = Side.of("before", (each.run for each in old if each.has_figures))
     now = Side.of("now", (each.run for each in new if each.has_figures))
@@ -378,7 +383,7 @@ def _notes(
     rows: Sequence[ComparisonRow],
     conditions: Sequence[FailOn],
 ) -> Iterator[str]:
-    """What is needed to decide the open conditions, or without conditions the open figure that is nearest to it."""
+    """Yield advice for resolving the inconclusive conditions, or else the metric that needs the fewest extra runs."""
     if conditions:
         goals = [
             (each.row, each.condition.share) for each in _checks(conditions, rows) if each.result == "inconclusive"

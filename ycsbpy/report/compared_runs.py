@@ -27,8 +27,10 @@ def conditions_of(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
 def old_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
-    """The old runs that count, in the order of their dates; with ``last``, only so many. Their folder may also hold the
-    new runs, runs without a result, and runs that have failed their gate. These are left out if others remain."""
+    """Select the baseline runs, sorted by date and limited to the ``last`` ones.
+
+    New runs, runs without a result and runs that failed their gate are excluded, unless no others remain.
+    """
     known = {_identity(each) for each in new}
     runs = [each for each in distinct(old) if _identity(each) not in known and each.has_figures] or distinct(old)
     runs = [each for each in runs if not _FAILED.search(each.name)] or runs
@@ -37,14 +39,14 @@ def old_runs(
 
 
 def name_for_failed(path: str) -> str:
-    """A free name beside a baseline, for a run that ``old_runs`` must leave out: ``old.failed.json``."""
+    """Return an unused file name such as ``old.failed.json``, which ``old_runs`` excludes from baselines."""
     stem = path.removesuffix(".gz").removesuffix(".json")
     names = chain([f"{stem}.failed.json"], (f"{stem}.failed-{number}.json" for number in count(2)))
     return next(name for name in names if not os.path.lexists(os.path.expanduser(name)))  # noqa: PTH111
 
 
 def distinct(runs: Sequence[NamedDocument]) -> list[NamedDocument]:
-    """Each run once. A run that is named twice would look like two runs that agree perfectly."""
+    """Remove duplicate files, which would look like separate runs that agree perfectly."""
     return list({_identity(each): each for each in runs}.values())
 
 

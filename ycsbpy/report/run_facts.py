@@ -1,4 +1,4 @@
-"""What a sweep keeps of a run beside its figures: how it was made, and what its scenario moved."""
+"""The information that a sweep keeps about each run besides its metrics."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ __all__ = ["RunFacts", "client_setup"]
 
 @dataclass(frozen=True, slots=True)
 class RunFacts:
-    """The circumstances of one run, by which a sweep tells whether its runs can be compared fairly."""
+    """The setup and circumstances of one run, used to check that a sweep's runs are comparable."""
 
     path: ClientPath = field(default_factory=ClientPath)
     is_limited_by_client: bool = False
@@ -47,11 +47,11 @@ class RunFacts:
     """The settings of the database."""
     has_writes: bool = False
     gap: str = ""
-    """What the diagnosis could not measure."""
+    """A description of the data that the diagnosis could not collect."""
     unused: Mapping[str, str] = field(default_factory=dict)
     """The settings without effect, with the reasons."""
     test_parameters: tuple[str, ...] = ()
-    """The parameters of the scenario whose values make another test or another size of data."""
+    """The scenario parameters that select the test or the data size."""
 
     @classmethod
     def of(cls, named: NamedDocument) -> RunFacts:
@@ -79,9 +79,9 @@ class RunFacts:
 
 
 def client_setup(document: Document) -> list[tuple[str, str]]:
-    """The driver, the machine, the versions and the command, as pairs of a title and a text, which may be empty."""
+    """Return (title, text) pairs for the driver, machine, versions and command. A text may be empty."""
     around = document.environment
-    if not around:  # people remove what they do not want to publish, such as the name of the host
+    if not around:  # users may strip private details, such as the host name
         return []
     cpus = counted(around["cpus"], "CPU") if "cpus" in around else ""
     versions = {"Python": around.get("python"), **around.get("versions", {})}

@@ -1,4 +1,4 @@
-"""Detects the problems of a phase that its report shows before the figures.
+"""Detects the problems of a phase, which its report shows above the metrics.
 
 The problems are derived from the plan and the summary only, so they are the same for every runner and driver.
 """
@@ -115,15 +115,15 @@ LATE_NS = 100_000_000
 _LONGEST_EXCEPTION = 160
 
 ENOUGH_FAILURES = 10
-"""An operation that has failed so often, and never succeeded, is not just unlucky."""
+"""The number of failures without any success after which an operation counts as broken."""
 
 BUSY_SHARE = 0.9
-"""If the clients in Python use more than this share of one core, CPU time is the limit: they share one interpreter."""
+"""The fraction of one core above which Python clients are CPU-bound, because they share one interpreter."""
 
 
 def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
-    if mistakes := mistakes_of(plan, summary):  # nothing that the figures say about the database is true then
+    if mistakes := mistakes_of(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
         return worst_first([*mistakes, *filter(None, others)])
     silence, missed = no_answers(summary), _find_missed_target(summary, seen)
@@ -145,14 +145,14 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
 
 
 def suspected_mistakes(plan: PhasePlan, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]) -> list[str]:
-    """The operations that have only failed so far, for a mistake in the scenario; none if the user allows errors."""
+    """Return the operations that have always failed with a script error so far, unless the user allows errors."""
     if plan.allowed_errors.count or plan.allowed_errors.percent:
         return []
     return always_failing(by_kind, errors, is_load=plan.phase == Phase.LOAD)
 
 
 def mistakes_of(plan: PhasePlan, summary: Summary) -> list[Problem]:
-    """The problems of a phase that has ended, if a mistake in the scenario has made it worthless."""
+    """Return the script errors that invalidate a finished phase, as problems."""
     names = suspected_mistakes(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
         return mistake_problems(summary, names or summary.by_kind)
@@ -162,12 +162,12 @@ def mistakes_of(plan: PhasePlan, summary: Summary) -> list[Problem]:
 
 
 def _reported(summary: Summary) -> Accounting:
-    """The operations without those that a killed or lost load generator could not report. Its loss is the problem."""
+    """Return the counts without the operations of lost load generators, whose loss is a separate problem."""
     return replace(summary.accounting, unknown=sum(ended.unknown for ended in summary.by_kind.values()))
 
 
 def asking(by_kind: Mapping[str, Accounting]) -> Accounting:
-    """The operations that need their record."""
+    """Sum the counts of the operations that need an existing record, which is all but inserts."""
     return sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
 
 
@@ -195,15 +195,19 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
 
 
 def misses_of_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
-    """The number of misses if the table seems to lack all records, and otherwise 0. Operations that never miss,
-    such as blind updates, prove nothing."""
+    """Return the number of misses if the table seems empty, and otherwise 0.
+
+    Operations that cannot miss, such as blind updates, are ignored.
+    """
     missing = sum((ended for ended in by_kind.values() if ended.not_found), Accounting())
     return missing.not_found if plan.begins_empty or not missing.ok else 0
 
 
 def _nothing_found(summary: Summary) -> Problem | None:
-    """A warning for the operations of a scenario that only read, and never find a key. One that also writes may ask
-    for absent keys on purpose."""
+    """Return a warning for read-only scenario operations that never found a key.
+
+    An operation that also writes may read absent keys on purpose.
+    """
     succeeded = {name: counts for name, counts in summary.calls.items() if name in summary.series}
     names = sorted(name for name, counts in succeeded.items() if counts.finds_nothing and not counts.bytes_written)
     if not names:
@@ -222,8 +226,10 @@ def failed_operations(
     *,
     so_far: bool = False,
 ) -> Problem | None:
-    """Return a problem if more operations failed than allowed. ``calls`` are those of ``most_frequent``. ``so_far``
-    gives the short text for a phase that is still running."""
+    """Return a problem if more operations failed than allowed.
+
+    ``calls`` enables advice on conflicts. ``so_far`` selects the short text for a running phase.
+    """
     if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
         return None
     kind, count, more = Kind.OPERATIONS_FAILED, ended.failed, ""
@@ -238,7 +244,7 @@ def failed_operations(
     text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors, calls)}"
     rejected = rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
     text += rejected
-    if raised := next(filter(_is_in_scenario, errors), None):  # a mistake is to be corrected, not allowed
+    if raised := next(filter(_is_in_scenario, errors), None):  # do not suggest allowing a script error
         if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
             text += f"; also {place}"
     elif not rejected or plan.phase != Phase.LOAD:
@@ -247,14 +253,16 @@ def failed_operations(
 
 
 def started_late(late_ns: int) -> Problem:
-    """The problem of a load generator that missed the common start."""
+    """Return the problem for a load generator that missed the common start time."""
     text = f"{late_ns / NS_PER_SECOND:,.1f} s after the common start, so the load was lower until then"
     return make_problem(Kind.STARTED_LATE, f"{text}; choose a later --start-at")
 
 
 def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
-    """An example of the error that occurred most often, in all kinds of operations and with all outcomes together.
-    Exceptions of a scenario are the same error only if the same line has raised them."""
+    """Return an example of the most frequent error across all operation kinds and outcomes.
+
+    A scenario's exceptions count as the same error only if the same line raised them.
+    """
     same_errors: dict[tuple[str, str], list[ErrorCount]] = {}
     for error in errors:
         place = error.example.partition(": ")[0] if _is_in_scenario(error) else ""
@@ -265,8 +273,10 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
 
 
 def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
-    """Name the most frequent error, except interruptions by the user, and say what helps or where it was raised. What
-    helps against conflicts is said only if the phase's ``calls`` are known."""
+    """Describe the most frequent error other than an interruption, with advice or its source location.
+
+    Advice on conflicts needs the phase's ``calls``.
+    """
     first = commonest_error(count for count in errors if count.error != INTERRUPTED)
     if first is None:
         return ""
@@ -279,13 +289,13 @@ def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] 
 
 
 def most_retried(attempts: Attempts | None) -> str:
-    """Like ``most_frequent``, for the errors of attempts that were retried."""
+    """Describe the most frequent error among retried attempts."""
     failed = attempts.failed if attempts else {}
     return f"; the most frequent error: {max(failed, key=failed.__getitem__)}" if failed else ""
 
 
 def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
-    """``calls`` are those of the operation that has failed; built-in operations have none."""
+    """Return advice on a transaction conflict. ``calls`` is ``None`` for a built-in operation."""
     if calls is None:
         return "on TiKV, txn.retries says how often such a transaction is retried"
     expect = f'expect=["{name}"] if that is a normal outcome'
@@ -301,7 +311,7 @@ def _is_in_scenario(error: ErrorCount) -> bool:
 
 
 def _events(summary: Summary) -> list[Problem]:
-    """What the server's counters say has happened to the records."""
+    """Return problems for the restarts and evictions that the server's counters show."""
     events = (finding for finding in summary.findings if finding.rule in EVENT_KINDS)
     return [make_problem(EVENT_KINDS[event.rule], f"{event.evidence}. {event.advice}") for event in events]
 
@@ -314,7 +324,7 @@ def _wrong_data(summary: Summary) -> Problem | None:
 
 
 def give_up_seconds(plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount]) -> float:
-    """How long a phase with these results goes on without a successful operation; 0 for no limit."""
+    """Return how long a phase may continue without a successful operation; 0 for no limit."""
     has_permanent_error = any(one.error not in TRANSIENT and one.error != INTERRUPTED for one in errors)
     if plan.max_outage is None or not ended.ok + ended.not_found or (plan.phase == Phase.LOAD and has_permanent_error):
         return plan.give_up_after
@@ -354,7 +364,7 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
 
 
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
-    """Add the diagnosis to a phase. It knows the servers, so it can tell the reason of a silence or a missed target."""
+    """Add the diagnosis to a summary, and use it to refine the reasons for a stall or a missed target."""
     if mistakes_among(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
@@ -369,7 +379,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
 
 
 def without_more_clients(summary: Summary, reason: str) -> Summary:
-    """Take the advice of more clients out of a phase, and give another reason if it has missed its target."""
+    """Remove the advice to add clients from a summary, and explain a missed target with ``reason`` instead."""
     problems = tuple(
         target_missed(summary, Cause.CLUSTER, reason) if one.cause == Cause.FEW_CLIENTS else one
         for one in summary.problems
@@ -381,7 +391,7 @@ def without_more_clients(summary: Summary, reason: str) -> Summary:
 
 
 def after_early_warning(missed: Problem, summary: Summary) -> Problem:
-    """Reword the missed target of a phase for a reader who was told during the run that the clients are too few."""
+    """Reword a missed target for a user who already saw the warning about too few clients during the run."""
     if missed.cause == Cause.FEW_CLIENTS:
         reason = f"see the warning about the clients above{_busy_machine(summary)}"
         return target_missed(summary, Cause.FEW_CLIENTS, reason)
@@ -389,7 +399,7 @@ def after_early_warning(missed: Problem, summary: Summary) -> Problem:
 
 
 def target_missed(summary: Summary, cause: Cause, reason: str) -> Problem:
-    """The problem of a phase that has missed its target. ``reason`` explains the ``cause`` to the reader."""
+    """Build the problem for a missed target rate. ``reason`` explains the ``cause`` to the user."""
     unsuccessful = _reported(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{per_second(summary.target or 0)} per second{' on average' if summary.targets else ''}"
@@ -404,7 +414,7 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
     record_ns = NS_PER_SECOND / summary.due_rate
     if ended.dropped:
         late_ns = ended.dropped * summary.batch * record_ns
-        if summary.records_by_kind:  # the dropped blocks may be smaller than ``batch``
+        if summary.records_by_kind:  # dropped batches may be smaller than ``batch``
             late_ns = min(late_ns, summary.elapsed_ns - ended.ok * records_per_call(summary) * record_ns)
     else:
         late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
@@ -425,8 +435,10 @@ def client_is_limit(summary: Summary) -> bool:
 
 
 def cpu_advice(summary: Summary) -> str:
-    """What to give a client that had no CPU time left. The native engine needs no more processes to use all cores,
-    unless it waits for Python to draw."""
+    """Return advice for a CPU-bound client.
+
+    The native engine uses all cores without more processes, unless it waits for Python to generate operations.
+    """
     if _uses_all_cores(summary):
         return "a machine with more cores, or more machines"
     if summary.engine != "native" or _is_delayed_by_python(summary):
@@ -462,7 +474,7 @@ def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
         return Cause.PYTHON, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
-    late_by_themselves = all_ns / summary.clients < late_ns / 2  # for longer than they waited for the cluster
+    late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
     if client_is_limit(summary) and not has_measured_cause:
         return Cause.CLIENT_CPU, f"this client's CPU was the bottleneck: give it {cpu_advice(summary)}"
     if late_by_themselves:
@@ -474,7 +486,7 @@ def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
 
 
 def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[Cause, str]:
-    """The reason if the clients were waiting for answers. If there is a diagnosis, it decides."""
+    """Decide whether too few clients or the database caused a missed target. A diagnosis takes precedence."""
     diagnosis = summary.diagnosis
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
         advice = next((finding for finding in diagnosis.findings if finding.rule == FEW_CLIENTS), None)
@@ -500,7 +512,7 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
 
 
 def _busy_machine(summary: Summary) -> str:
-    """What follows the advice of more clients, if operations also took longer for want of a core."""
+    """Return a sentence to append to the advice if the client often waited for a core; otherwise an empty string."""
     load = summary.client_load
     if load is None or load.waiting < WAITING_SHARE or any(one.rule == "other_programs" for one in summary.findings):
         return ""
