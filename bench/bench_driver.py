@@ -12,7 +12,7 @@ No requirement applies to the other installations.
 The exit code is 1 if the native driver has regressed beyond one of these limits:
 
 1. Workload A with rows of 1 kB, and at least 16 operations in flight per connection: at most a twentieth of the CPU of
-   tikv-client. Of go-ycsb's CPU at most 1/13, and from 64 clients on at most 1/27.
+   tikv-client. Of go-ycsb's CPU at most 1/13; from 64 clients on 1/27, and with 256 per connection 1/40.
 2. One thread of the driver: at least 300,000 operations per second.
 3. A load by 16 clients with 16 connections to each of three stores: at most 10 us of CPU per record.
 4. One client: a median latency at most 15 us above that of bare TCP.
@@ -321,7 +321,8 @@ def judged_raw(results: Results) -> Judged:
         if NATIVE not in by:
             continue
         if cell.phase == "A" and cell.crowded:
-            checks += judged_cpu(cell, by, 27.0 if cell.clients >= 64 else 13.0)
+            limit = 40.0 if cell.clients >= 256 * cell.connections else 27.0 if cell.clients >= 64 else 13.0
+            checks += judged_cpu(cell, by, limit)
         if cell.stores > 1:
             checks.append((f"CPU us a record, {cell.label}", middle(by[NATIVE], "cpu_us"), 10.0, True))
         if (cell.clients, cell.connections) == (1, 1) and cell.phase != "A":  # A has two kinds of operations

@@ -18,11 +18,17 @@ import argparse
 import contextlib
 import os
 import statistics
+import sys
+import tempfile
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
 from contestants import PHASES, Result, go_ycsb, ycsbpy
 from harness import machine
+from realcluster import RealCluster
 from rounds import ratios, with_range
 
 from ycsbpy.minicluster import MiniCluster
@@ -88,10 +94,14 @@ def theirs(binary: str, pd: str, phase: str, shape: Shape, records: int) -> Resu
 
 
 @contextlib.contextmanager
-def cluster(pd: str | None) -> Iterator[str]:
+def cluster(pd: str | None, *, is_real: bool) -> Iterator[str]:
     """Yield the PD address of the cluster to use."""
     if pd is not None:
         yield pd
+        return
+    if is_real:
+        with tempfile.TemporaryDirectory() as folder, RealCluster(Path(folder), stores=1) as real:
+            yield real.pd_address
         return
     with MiniCluster() as started:
         started.wait_replicated()
@@ -110,9 +120,11 @@ def show(results: dict[str, list[Result]]) -> None:
         print(f"| {name:11} | {rate:,.0f} | {with_range(cpu_us, 1)} | {p50:,.0f} | {p99:,.0f} | {saving} |", flush=True)
 
 
-def main() -> None:
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--pd")
+    parser.add_argument("--real", action="store_true", help="start YCSBPY_PD_SERVER and one YCSBPY_TIKV_SERVER")
+    parser.add_argument("--min-ratio", type=float, help="exit with 1 if go-ycsb's CPU ÷ native's is lower")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--records", type=int, default=20_000)
     parser.add_argument("--drivers", default=",".join(DRIVERS))
@@ -123,8 +135,11 @@ def main() -> None:
     shapes = [Shape(clients, 1, arguments.operations, arguments.operations) for clients in arguments.clients or ()]
     drivers = arguments.drivers.split(",")
     binary = os.environ.get("YCSBPY_GO_YCSB", "")
+    if arguments.min_ratio and not (binary and "native" in drivers):
+        parser.error("--min-ratio needs YCSBPY_GO_YCSB and the native driver")
+    is_within = True
     print(*machine("tikv-client"), sep="\n")
-    with cluster(arguments.pd) as pd:
+    with cluster(arguments.pd, is_real=arguments.real) as pd:
         ours(pd, "native", "load", Shape(64, 1, arguments.records, 0), arguments.records)
         if binary:
             theirs(binary, pd, "load", Shape(64, 1, 0, arguments.records), 0)
@@ -140,7 +155,11 @@ def main() -> None:
                     if binary:
                         results.setdefault("go-ycsb", []).append(theirs(binary, pd, phase, shape, arguments.records))
                 show(results)
+                if arguments.min_ratio:
+                    go_us, native_us = ([run.cpu_us for run in results[name]] for name in ("go-ycsb", "native"))
+                    is_within &= statistics.median(ratios(go_us, native_us)) >= arguments.min_ratio
+    return 0 if is_within else 1
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

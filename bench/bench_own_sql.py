@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 CLIENTS = 32
 ROWS_OF_WAREHOUSE = 500_000
 SERVER_LIMIT = 1.2
+MIN_THROUGHPUT = 0.7
 HEAD = "| Figure | ycsbpy | Original | ycsbpy ÷ original | Limit |\n| --- | --: | --: | --: | --: |"
 
 
@@ -93,13 +94,13 @@ PAIRS = (
 )
 
 
-def show(title: str, turns: list[tuple[float, float]], limit: float | None = None) -> bool:
+def show(title: str, turns: list[tuple[float, float]], limit: float | None = None, *, minimum: float = 0) -> bool:
     """Print a row with ycsbpy's and the original's figure of each turn, and return whether it is within the limit."""
     ours, theirs = zip(*turns, strict=True)
     of_original = ratios(ours, theirs)
-    cells = [title, with_range(ours, 1), with_range(theirs, 1), with_range(of_original), str(limit or "")]
+    cells = [title, with_range(ours, 1), with_range(theirs, 1), with_range(of_original), str(limit or minimum or "")]
     print(f"| {' | '.join(cells)} |", flush=True)
-    return limit is None or median(of_original) <= limit
+    return median(of_original) >= minimum and (limit is None or median(of_original) <= limit)
 
 
 def compare(pair: Pair, rows: int, rounds: int) -> bool:
@@ -117,8 +118,8 @@ def compare(pair: Pair, rows: int, rounds: int) -> bool:
             for _ in range(rounds)
         ]
     name = f"{pair.model} and {pair.original.__name__.replace('_', '-')} on {pair.database}"
-    show(f"{name}: TPS", [(our.rate, their.rate) for our, their in turns])
     within = [
+        show(f"{name}: TPS", [(our.rate, their.rate) for our, their in turns], minimum=MIN_THROUGHPUT),
         show(f"{name}: client CPU, µs", [(our.cpu_us, their.cpu_us) for our, their in turns], pair.client_limit),
         show(f"{name}: server CPU, µs", [(our.server_us, their.server_us) for our, their in turns], SERVER_LIMIT),
     ]

@@ -30,7 +30,7 @@ from rounds import ratios, with_range
 from ycsbpy.minicluster import NullCluster
 
 SCENARIO = str(Path(__file__).resolve().with_name("python_workloads.py"))
-DRAWN_LIMIT, GET_LIMIT, TRANSACTION_LIMIT = 16, 6.5, 1.67
+BUILT_IN_LIMIT, DRAWN_LIMIT, GET_LIMIT, TRANSACTION_LIMIT = 23, 16, 6.5, 1.67
 """The lowest ratios of the CPU time of go-ycsb's read to that of a case."""
 GROWTH_MIB = 5
 GO_YCSB = "go-ycsb: read"
@@ -46,7 +46,7 @@ class Case(NamedTuple):
 
 
 CASES = [
-    Case("built-in workload: read", "workloadc", {}, 1_500_000),
+    Case("built-in workload: read", "workloadc", {}, 1_500_000, BUILT_IN_LIMIT),
     Case("scenario: get", SCENARIO, {"weight.get": 1, "tikv.type": "raw"}, 400_000, GET_LIMIT),
     Case("scenario: put", SCENARIO, {"weight.put": 1, "tikv.type": "raw"}, 400_000),
     Case("Workload class: read", "workloadc", {"workload": "python_workloads:Reads"}, 400_000, DRAWN_LIMIT),
