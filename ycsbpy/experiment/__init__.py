@@ -1,1 +1,1 @@
-"""Whole experiments: ``ycsbpy sweep`` runs a job for each combination of some values."""
+"""Implements ``ycsbpy sweep``, which runs a benchmark for each combination of the varied settings."""

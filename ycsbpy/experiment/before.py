@@ -1,4 +1,4 @@
-"""Runs the user's command before a variant, for example to change a setting of the stores."""
+"""Runs the user's ``--before`` command ahead of each run of a sweep, for example to change a server setting."""
 
 from __future__ import annotations
 
@@ -25,8 +25,10 @@ _SHELL = "/bin/sh"
 
 
 async def run_before(command: Before, run: Run, pd: str, limit_s: float) -> None:
-    """Call a function with the varied values, or run a shell line. It gets them only as environment variables, so a
-    value is never run. Raises ``RunError`` if it fails."""
+    """Run the ``--before`` hook, a function or a shell command. Raises ``RunError`` if it fails.
+
+    A shell command receives the varied values only as environment variables, so a value is never executed.
+    """
     if not isinstance(command, str):
         try:
             await asyncio.to_thread(command, dict(run.case.values))
@@ -48,7 +50,8 @@ async def run_before(command: Before, run: Run, pd: str, limit_s: float) -> None
 
 
 def _start(line: str, variables: dict[str, str], supervisor: ProcessSupervisor) -> subprocess.Popen[bytes]:
-    """The line runs only when the supervisor knows its process, because the sweep can be killed at any moment."""
+    """Start a shell command. It waits until the supervisor is watching its process, because the sweep can be killed at
+    any moment."""
     try:
         process = subprocess.Popen(
             [_SHELL, "-c", f'read -r _ && exec {_SHELL} -c "$0" </dev/null', line],
@@ -67,8 +70,10 @@ def _start(line: str, variables: dict[str, str], supervisor: ProcessSupervisor) 
 
 
 def _kill_if_running(process: subprocess.Popen[bytes]) -> None:
-    """Servers that a command has left running stay, but not the processes of one that is cut short. Programs such as
-    ``timeout`` leave its group, but stay in its session."""
+    """Kill an unfinished command and its whole session. Servers that a finished command has started keep running.
+
+    Killing the process group is not enough, because programs such as ``timeout`` leave the group.
+    """
     if process.poll() is None:
         others = reaper.session(process.pid)
         with suppress(OSError):

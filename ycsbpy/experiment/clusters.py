@@ -1,4 +1,4 @@
-"""Finds the clusters of a sweep once, and keeps an embedded one running for all its runs."""
+"""Locates a sweep's clusters once, and keeps embedded clusters running for the whole sweep."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ __all__ = ["Clusters"]
 
 
 class Clusters:
-    """Embedded clusters stop when ``stack`` closes. Raw and transactional variants each get their own."""
+    """The clusters and servers that a sweep runs against.
+
+    Raw and transactional variants get separate embedded clusters, which stop when ``stack`` closes.
+    """
 
     def __init__(self, stack: AsyncExitStack, say: Say) -> None:
         self._stack, self._say = stack, say
@@ -31,21 +34,24 @@ class Clusters:
         self._has_tikv = False
 
     async def check(self, cases: Sequence[Case], *, may_be_down: bool) -> None:
-        """Raise ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster answers."""
+        """Locate and check each variant's cluster.
+
+        Raises ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster responds.
+        """
         self._has_tikv = any(not case.server for case in cases)
         places, errors = {_place(case): case for case in cases}, []
         for place, case in places.items():
             database = database_of(case.database, case.config)
             try:
                 await self._stack.enter_async_context(database.found(self._say))
-                if case.server and case.has_tables:  # only to see whether the server answers
+                if case.server and case.has_tables:  # only checks that the server responds
                     await asyncio.to_thread(is_empty, case.database, case.config)
             except ClusterError as error:
                 if not database.is_named:
                     raise
                 errors.append(error)
                 continue
-            database.check_writes(lambda _: None)  # each run warns
+            database.check_writes(lambda _: None)  # each run prints these warnings
             await database.check_calls(lambda _: None)
             if case.job.settings.pre_split != 1:
                 await database.check_splits(lambda _: None)
@@ -57,11 +63,11 @@ class Clusters:
             self._say(f"warning: {reason}")
 
     def config(self, case: Case) -> Config:
-        """The configuration of a variant, with the address of its cluster."""
+        """Return a variant's configuration, with its cluster's address filled in."""
         database = self._found.get(_place(case))
         config = case.config if database is None else database.placed(case.config)
         if case.server and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
-            as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # so no run warns: TiKV's variants use it
+            as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})
         return config
 

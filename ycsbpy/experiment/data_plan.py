@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 __all__ = ["USERS_TABLES", "DataPlan", "for_load", "writable"]
 
 USERS_TABLES = "your tables"
-"""The origin of the properties that follow from the user's data."""
+"""The origin shown for properties that are derived from the user's existing tables."""
 _TIKV_LOCATION = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _ALSO_FOR_LOADS = ("presplit", "giveupafter", "core_workload_insertion")
 _LOADERS = "64"
@@ -45,24 +45,24 @@ _PG_READ_ONLY = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNOREC
 
 
 class DataPlan:
-    """Decides for each variant whether it uses the user's tables or the sweep's own, and which size they have."""
+    """Decides whether each variant uses the user's tables or tables that the sweep loads, and their size."""
 
     def __init__(self, plan: Plan, state: SweepState) -> None:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
         records = {case: _records(case.config) for case in plan.cases}
         self._has_one_size = all(each == records[plan.cases[0]] for each in records.values())
         self.key = {case: checksum(records[case], _location(case)) for case in plan.cases}
-        """Variants with the same key share the sweep's own table."""
+        """Each variant's table key. Variants with the same key share a table that the sweep loads."""
         self.group = {
             case: checksum(records[case], records[case][0].given, case.config.text("table")) for case in records
         }
         first: dict[object, Case] = {}
         self._server = {case: first.setdefault((self.group[case], self.key[case], *case.env), case) for case in records}
-        """For each variant, the first one of its group on its server."""
+        """Maps each variant to the first variant with the same group and server, which represents that server."""
         self._found: defaultdict[str, dict[Case, UsersData]] = defaultdict(dict)
-        """The user's data, by group and server."""
+        """The user's existing tables, by variant group and server."""
         self._sizes: dict[str, dict[str, str]] = {}
-        """For each group, the properties for servers that have no data yet."""
+        """For each variant group, the table properties to use on servers that have no data yet."""
 
     def survey(self, config_of: Callable[[Case], Config]) -> None:
         """Find the user's data on all servers. Raises ``UsageError`` if the variants would do different work."""
@@ -71,9 +71,9 @@ class DataPlan:
         for case in servers:
             if case.has_external_tables:
                 self._check_deletes(case)
-            with suppress(YcsbpyError if has_before else ClusterError):  # its runs look again
+            with suppress(YcsbpyError if has_before else ClusterError):  # retried before each run
                 self._find(case, config_of(case))
-        if has_before:  # that command may replace the data
+        if has_before:  # the --before command may replace the data
             self._found.clear()
         for case in (case for found in self._found.values() for case in found):
             self._check_sizes(case)
@@ -81,21 +81,24 @@ class DataPlan:
             self._check_load(case, self.sized(case, config_of(case)))
 
     def refresh(self, case: Case, config: Config) -> None:
-        """Find the user's data before a run, if the survey could not. Raises ``YcsbpyError``."""
+        """Look up the user's tables before a run, unless ``survey`` has a valid result. Raises ``YcsbpyError``."""
         if self._plan.options.before or self._server[case] not in self._found[self.group[case]]:
             self._find(case, config)
             self._check_reloads(case)
 
     def sized(self, case: Case, config: Config) -> Config:
-        """Take the properties that the user has not set from the user's data, on this server or else on another."""
+        """Fill in unset properties from the user's existing tables, on this variant's server or else on another one."""
         values = self._users_data(case).properties
         for name, text in (self._sizes.get(self.group[case], {}) if values is None else values).items():
             config = config.with_value(name, text, USERS_TABLES)
         return config
 
     def uses_users_tables(self, case: Case) -> bool:
-        """An old table must not compete with new ones, so the user's table is used on all servers or on none. Only
-        tables with fixed names leave no such choice."""
+        """Whether a variant runs on the user's existing tables.
+
+        Comparing an aged table with fresh ones is unfair, so the user's tables are used on all servers or on none.
+        Tables with fixed names are the exception, because the sweep cannot load a second copy.
+        """
         found = self._users_data(case)
         if case.has_external_tables or (found.fits and found.has_fixed_names):
             return True
@@ -103,7 +106,7 @@ class DataPlan:
         return all_fit and not (case.may_change_size or self._reload == "always")
 
     def lines(self, runs: Sequence[Run]) -> Iterator[str]:
-        """Describe the loads that these runs need."""
+        """Yield lines of text that describe the loads these runs need."""
         cases = [run.case for run in runs if run.case.has_tables and run.case.job.workload.operation_names(Phase.LOAD)]
         cases = [case for case in cases if not self.uses_users_tables(case)]
         if not (loads := self._loads(cases, self._reload)):
@@ -123,7 +126,7 @@ class DataPlan:
             yield "  tables that you have loaded may replace these loads, or set their size"
 
     def _loads(self, cases: Sequence[Case], reload: str) -> Counter[Case]:
-        """How often each variant needs a load, if they run in this order."""
+        """Count the loads that each variant needs if the variants run in this order."""
         loads: Counter[Case] = Counter()
         tables = self._state.tables
         ready = {key: case for case, key in self.key.items() if key in tables and tables[key].state == "ready"}
@@ -150,13 +153,13 @@ class DataPlan:
         return self._found[self.group[case]].get(self._server[case], UsersData())
 
     def _check_sizes(self, case: Case) -> None:
-        """Refuse a server whose data have another size than those of the first server."""
+        """Raise ``UsageError`` if the user's tables on this server differ in size from those on the first server."""
         found = self._found[self.group[case]]
         pair = next(each for each in (*found, case) if found[each].properties is not None or each is case), case
         settings = [self.sized(each, each.config).everything() for each in pair]
         taken = {name for each in pair for name in found[each].properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE
-        if isinstance(case.config, ScenarioConfig):  # the result warns of the loads of earlier releases
+        if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
             taken -= case.config.added_table_properties().keys()
         if names := [name for name in differing(settings) if name in taken]:
             sizes = [name_of({name: values[name] for name in names}) for values in settings]
@@ -167,7 +170,8 @@ class DataPlan:
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
     def _check_reloads(self, case: Case) -> None:
-        """Refuse to compare the user's growing tables on one server with fresh ones on another."""
+        """Raise ``UsageError`` if the user's growing tables on one server would be compared with fresh ones on
+        another."""
         found = self._found[self.group[case]]
         kept = [server for server, data in found.items() if data.fits and data.has_fixed_names]
         fresh = [server for server in found if server not in kept]
@@ -180,7 +184,8 @@ class DataPlan:
             )
 
     def _check_load(self, case: Case, config: Config) -> None:
-        """Refuse a load whose size is unknown or whose tables exist, and runs that need a reload but cannot get one."""
+        """Raise ``UsageError`` if a load's size is unknown, its tables already exist, or a needed reload is
+        impossible."""
         if self._users_data(case).fits or case.has_external_tables:
             if self._users_data(case).has_fixed_names:
                 self._check_deletes(case)
@@ -191,7 +196,10 @@ class DataPlan:
             Job.of("load", case.database, for_load(config))
 
     def _check_deletes(self, case: Case) -> None:
-        """Refuse runs after one that deletes rows from the user's tables. Missing rows would make those runs faster."""
+        """Raise ``UsageError`` if a run deletes rows from the user's tables and other runs follow it.
+
+        The missing rows would make the later runs faster.
+        """
         cases = [run.case for run in self._plan.runs if run.case.address == case.address]
         earlier = [each for each in cases if case.may_share_names(each)][:-1]
         names = [name for each in earlier for name in each.shrinking_operations]
@@ -203,14 +211,14 @@ class DataPlan:
 
 
 def _records_of_load(config: Config) -> int:
-    """How many records a load writes."""
+    """Return the number of records that a load writes."""
     if isinstance(config, ScenarioConfig):
         return sum(len(step.numbers) for step in config.numbered_steps())
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 
 def writable(config: Config) -> Config:
-    """Let the sweep load and drop its own tables, although the sessions of its runs are read-only."""
+    """Turn off read-only session settings, so that the sweep can load and drop its tables."""
     for name in _MYSQL_READ_ONLY & config.settings.keys():
         config = config.with_value(name, "0", "the sweep")
     if "pg.options" in config.settings and _PG_READ_ONLY.search(options := str(config.value("pg.options"))):
@@ -219,7 +227,7 @@ def writable(config: Config) -> Config:
 
 
 def for_load(config: Config) -> Config:
-    """A load is not measured, and has none of the run's limits."""
+    """Derive a load's configuration from a run's, without the run's limits and measurement settings."""
     of_runs = (name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT))
     config = writable(config).without(*(name for name in of_runs if not name.startswith(_ALSO_FOR_LOADS)))
     return config.with_value("threadcount", _LOADERS, "the sweep").with_value("diagnosis", "false", "the sweep")
@@ -236,5 +244,5 @@ def _location(case: Case) -> list[object]:
 
 
 def _records(config: Config) -> tuple[Description, object, object]:
-    """All that decides what a load writes."""
+    """Return all settings that determine which records a load writes."""
     return Description.of(config), config.value("presplit"), config.everything().get(CHECKSUM)

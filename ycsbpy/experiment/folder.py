@@ -1,4 +1,4 @@
-"""The folder of a sweep. A run is done if its report is there, so the same command continues after any interruption."""
+"""Manages a sweep's output folder. A run is done once its report exists, so the same command resumes the sweep."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ __all__ = ["Folder", "locked"]
 
 
 class Folder:
-    """The state of a sweep, and the runs that are ``left``. Nothing is written before ``save``."""
+    """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``."""
 
     def __init__(self, path: Path, plan: Plan) -> None:
-        """Raises ``UsageError`` if the folder has results of other settings, or if one file would replace another."""
+        """Read the folder. Raises ``UsageError`` if it has results of other settings, or if file names collide."""
         self.path = path
         _check_files(path, plan)
         with _usable(path):
@@ -45,7 +45,7 @@ class Folder:
             if state.checksums.get(run.file) in released[run.case]:
                 state.checksums[run.file] = checksums[run.file]
         self.has_same_variants = state.checksums.items() <= checksums.items()
-        """Whether all runs that were ever planned here are runs of this plan."""
+        """Whether the current plan includes every run that was ever planned in this folder."""
         advice = _advice(state, plan)
         if found := sorted(files.intersection(state.checksums)):
             before, now = (", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].shown))
@@ -65,12 +65,15 @@ class Folder:
         self.left = [run for run in plan.runs if run.file not in files]
 
     def save(self) -> None:
-        """Write the state. Raises ``RunError``."""
+        """Write the sweep's state file. Raises ``RunError``."""
         self.state.write(self.path)
 
 
 def _advice(state: SweepState, plan: Plan) -> str:
-    """How to begin anew. A scenario's own tables can exist only once, so those of an unfinished sweep must go first."""
+    """Return advice on how to restart the sweep from scratch.
+
+    A scenario's tables have fixed names, so those of an unfinished sweep must be dropped first.
+    """
     if not state.tables or not any(life_of(case.config).tables for case in plan.cases):
         return "write another --out"
     flags = " and with ".join(f"--table {state.table_name(table)}" for table in state.tables.values())
@@ -92,7 +95,7 @@ def _check_files(path: Path, plan: Plan) -> None:
 
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
-    """Make the folder, and keep other sweeps out of it. Raises ``UsageError``."""
+    """Create the folder and lock it against other sweeps. Raises ``UsageError``."""
     with _usable(path):
         is_new = not path.exists()
         path.mkdir(parents=True, exist_ok=True)
@@ -108,7 +111,7 @@ def locked(path: Path) -> Iterator[None]:
     finally:
         os.close(descriptor)
         if is_new:
-            with suppress(OSError):  # it is empty only if the sweep was refused
+            with suppress(OSError):  # the folder is empty only if the sweep did not start
                 path.rmdir()
 
 

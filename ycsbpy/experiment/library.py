@@ -1,4 +1,4 @@
-"""The function ``ycsbpy.sweep``."""
+"""Implements the public function ``ycsbpy.sweep``."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Names the settings in which a report in the folder of a sweep differs from the run that would write it now.
+"""Explains how the settings of an existing report in a sweep's folder differ from the current settings.
 
-The folder's state has only a checksum of the settings. The report has their values, but also those that the sweep has
-filled in: the label, the cluster that it has found, its own table, and the description of the user's table.
+The state file has only a checksum of the settings. The report has their values, mixed with values that the sweep filled
+in: the label, the cluster's address, the sweep's table, and properties from the manifest of the user's table.
 """
 
 from __future__ import annotations
@@ -30,8 +30,11 @@ _LONGEST_VALUE = 40
 
 
 def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
-    """Such as ``fieldlength was 100 and is 10 now``. ``checksum`` is the one that the state has for the report. The
-    text is empty if the report cannot be read, or shows no difference."""
+    """Describe the settings that changed since a report was written: ``fieldlength was 100 and is 10 now``.
+
+    ``checksum`` is the report's entry in the state file. Returns an empty string if the report is unreadable or shows
+    no difference.
+    """
     try:
         document = read_document(str(report))
     except UsageError:
@@ -66,7 +69,7 @@ def _other_properties(document: Document, checksum: str, case: Case, plan: Plan)
         if rest := certain[_MOST_VALUES:]:
             texts.append(f"also {printable(', '.join(rest))}")
         return "; ".join(texts)
-    if case.hidden:  # no report has these
+    if case.hidden:  # reports do not record secrets or these flags
         doubtful.append("a varied secret")
     if plan.options.capacity:
         doubtful += ["--minutes", "--max-rate"]

@@ -1,4 +1,4 @@
-"""What a sweep has to do: all combinations of the varied values, each checked as far as possible without a cluster."""
+"""Plans a sweep: builds every combination of the varied values, and validates each without contacting a server."""
 
 from __future__ import annotations
 
@@ -45,18 +45,18 @@ __all__ = ["RELOADS", "Before", "Case", "Options", "Plan", "Run", "checksum", "p
 
 Before = str | Callable[[dict[str, str]], object]
 Configure = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
-"""Makes a configuration for this database of these files, with values that override all others."""
+"""A function that builds a configuration from a database name, workload files and overriding values."""
 
 RELOADS = ("changed", "always", "never")
 _SUITE = ("a", "b", "c", "f", "d", "e")
-"""The workloads that insert come last, so that the others share a table."""
+"""The order of the YCSB workloads in ``--suite``. Those that insert come last, so that the others share a table."""
 _DATABASE, _FILE, _ENV = "database", "file", "env."
 _ADDRESS = (".host", ".hostaddr", ".port", ".socket", ".url", ".db", ".addr", ".instances", ".endpoints")
 _SESSION = "mysql.session."
 _OF_CONNECTIONS = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Variants that differ only in these properties share a table, unless the setting is one of ``_OF_LAYOUT``."""
+"""Matches connection settings. Variants that differ only in these share a table, unless ``_OF_LAYOUT`` matches too."""
 _OF_LAYOUT = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
@@ -97,20 +97,23 @@ class Options:
         capacity_search(self.minutes, max_rate=self.max_rate)  # checks the rate
 
     def job(self, database: str, config: Config) -> Job:
-        """The job of one run. Raises ``UsageError``."""
+        """Build the job for one run. Raises ``UsageError``."""
         return search_job(database, config, self.minutes) if self.capacity else Job.of("run", database, config)
 
 
 @dataclass(frozen=True, eq=False)
 class Case:
-    """One variant. ``shown`` has its ``values`` without secrets. ``job`` does not know its table yet."""
+    """One variant of a sweep: a combination of the varied ``values``, with its configuration and job.
+
+    ``shown`` has the values with secrets masked. The table of ``job`` is not chosen yet.
+    """
 
     values: dict[str, str]
     shown: dict[str, str]
     config: Config
     job: Job
     hidden: tuple[str, ...] = ()
-    """Traces of the values that only a number in ``shown`` tells apart."""
+    """Fingerprints of the varied secrets that look identical when masked."""
 
     @property
     def name(self) -> str:
@@ -122,20 +125,24 @@ class Case:
 
     @property
     def identity(self) -> Identity | None:
-        """That of its shipped model, if it has one."""
+        """The identity of the variant's built-in scenario, or ``None`` for other workloads."""
         return identity_of(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
     @property
     def settings(self) -> dict[str, str]:
-        """The values that are not the defaults. A shipped model may tune the blocks of its load, which is not
-        measured."""
+        """The settings that differ from their defaults.
+
+        A built-in scenario's preset ``batch.size`` is excluded, because it only affects the unmeasured load.
+        """
         is_tuned = self.identity is not None and self.config.is_example("batch.size")
         return (self.config.without("batch.size") if is_tuned else self.config).non_default()
 
     @cached_property
     def server(self) -> tuple[str, ...]:
-        """A database other than TiKV, and the values of its driver's properties without secrets. Each of them can name
-        another server or another layout."""
+        """The database name and driver settings (without secrets) that identify the server; empty for TiKV.
+
+        All driver settings count, because each may select another server or table layout.
+        """
         database = database_of(self.database, self.job.config)
         if database.capabilities.needs_tikv:
             return ()
@@ -146,14 +153,14 @@ class Case:
 
     @cached_property
     def address(self) -> list[str]:
-        """Where the variant's tables are. Unlike ``server``, this leaves out the options of the connection."""
+        """The address of the variant's database. Unlike ``server``, this excludes connection options."""
         properties = database_of(self.database, self.job.config).choice.driver_class.properties
         values = self.config.everything()
         return [values.get(entry.name, "").partition("?")[0] for entry in properties if entry.name.endswith(_ADDRESS)]
 
     @cached_property
     def table_settings(self) -> list[str]:
-        """The part of ``server`` that may lead to another table."""
+        """The driver settings that may select a different table or table layout."""
         if not self.server:
             return []
         names = tuple(entry.name.rstrip("*") for entry in driver_properties(self.database))
@@ -169,44 +176,44 @@ class Case:
 
     @property
     def env(self) -> list[str]:
-        """The values that only ``--before`` gets."""
+        """The varied ``env.*`` values, which only the ``--before`` command receives."""
         return [text for name, text in self.values.items() if name.startswith(_ENV)]
 
     @cached_property
     def has_tables(self) -> bool:
-        """Whether the sweep can load and drop tables in its database."""
+        """Whether the sweep can load and drop tables in the variant's database."""
         return database_of(self.database, self.job.config).capabilities.has_catalog
 
     @cached_property
     def table_names(self) -> set[str]:
-        """The tables that the statements of a scenario name, whatever ``table`` is."""
+        """The fixed table names in a scenario's statements, which the ``table`` property does not affect."""
         return set(life_of(self.config).tables)
 
     @property
     def has_external_tables(self) -> bool:
-        """Whether the tables are those of an application or another tool, which a sweep never loads or drops."""
+        """Whether the tables belong to an application or another tool. A sweep never loads or drops such tables."""
         return bool(self.table_names) and not self.job.workload.needs_load
 
     @cached_property
     def has_unnamed_tables(self) -> bool:
-        """Whether a scenario's schema may create tables, although it has no ``tables=``."""
+        """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
         if self.table_names or not life_of(self.config).has_schema:
             return False
         return database_of(self.database, self.config).capabilities.own_tables is not None
 
     def may_share_names(self, other: Case) -> bool:
-        """Whether the loads of two variants cannot exist in one database at the same time."""
+        """Whether two variants' table names may collide, so that one database cannot hold both loads."""
         return bool(self.table_names & other.table_names) or (self.has_unnamed_tables and other.has_unnamed_tables)
 
     @property
     def shrinking_operations(self) -> list[str]:
-        """The operations of its runs that delete rows which later runs need."""
+        """The variant's operations that delete rows which later runs need."""
         declared = self.config.scenario._traits.shrinking if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
         return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
 
     @cached_property
     def may_change_size(self) -> bool:
-        """Whether a run may add or remove records. A scenario does, unless it declares otherwise."""
+        """Whether a run may add or remove records. Scenarios are assumed to, unless they declare otherwise."""
         operations = set(self.job.workload.operation_names(Phase.RUN))
         if not isinstance(self.config, ScenarioConfig):
             return not operations <= _KEEP_THE_SIZE
@@ -219,21 +226,21 @@ class Case:
 
     @property
     def seconds(self) -> float | None:
-        """How long a run takes; ``None`` if that depends on the cluster."""
+        """The expected duration of a run, or ``None`` if it depends on the database's speed."""
         plan = phase_plans(self.job, load_first=False)[-1]
         times = [plan.seconds, plan.count / plan.target if plan.count and plan.target else None]
         return min(filter(None, times)) + self.job.settings.warmup_seconds if any(times) else None
 
 
 class Run(NamedTuple):
-    """One repetition of a variant, counted from 1."""
+    """One run of a sweep: a variant and its repetition number, counted from 1."""
 
     case: Case
     repetition: int
 
     @property
     def file(self) -> str:
-        """The name of its report. Values that do not suit a file name are told apart by a checksum."""
+        """The file name of the run's report. A checksum keeps it unique if unsafe characters had to be replaced."""
         name = ",".join(f"{name}={value}" for name, value in self.case.shown.items()) or "run"
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
         return f"{safe}{f'-{checksum(name)}' * (safe != name)}.{self.repetition}.json"
@@ -256,7 +263,7 @@ class Plan:
         *,
         suite: bool = False,
     ) -> Plan:
-        """Raises ``UsageError`` for the first invalid variant."""
+        """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
         variables = _variables([*[(WORKLOAD, _SUITE)] * suite, *vary], options)
         if WORKLOAD in variables and (own := [file for file in files if shipped_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
@@ -269,13 +276,16 @@ class Plan:
             if (same := by_settings.setdefault(_settings(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
         if len({_undescribed(case.config) for case in cases} - {()}) > 1:
-            options = replace(options, reload="always")  # their tables cannot be told apart
+            options = replace(options, reload="always")  # their manifests would be identical
         return cls(tuple(cases), options)
 
     @property
     def runs(self) -> list[Run]:
-        """The variants take turns, so that a drift of the cluster hits all of them. Variants that differ only in
-        the database are compared with each other, so they run one after the other."""
+        """All runs in execution order.
+
+        The variants take turns, so that performance drift affects all of them. Variants that differ only in the
+        database are compared with each other, so they run consecutively.
+        """
         rivals: dict[str, list[Case]] = {}
         for case in self.cases:
             rivals.setdefault(name_of({**case.shown, _DATABASE: ""}), []).append(case)
@@ -284,20 +294,20 @@ class Plan:
 
     @property
     def folder_name(self) -> str:
-        """A name that is the same for the same command."""
+        """The default name of the output folder. The same command always gives the same name."""
         return f"sweep-{checksum(*map(self.checksum, self.cases))}"
 
     def checksum(self, case: Case) -> str:
-        """Changes with the settings of a variant."""
+        """Return the checksum of a variant's settings."""
         return self.checksum_with(case, case.settings, case.config.everything().get(CHECKSUM))
 
     def checksum_with(self, case: Case, settings: Mapping[str, str], of_scenario: str | None) -> str:
-        """The checksum that a variant has with these settings, and with this checksum of its scenario."""
+        """Compute a variant's checksum from the given settings and scenario checksum."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return checksum(settings, of_scenario, case.shown, case.database, search, *case.hidden)
 
     def lines(self, left: Sequence[Run]) -> Iterator[str]:
-        """The plan for people, if these runs are not done yet."""
+        """Yield lines that describe the plan and its remaining runs to the user."""
         total, kind = len(self.runs), " of capacity" * self.options.capacity
         yield f"{counted(len(self.cases), 'variant')}, {counted(self.options.repeat, 'run')}{kind} for each, in turns"
         for name in self.cases[0].shown:
@@ -315,7 +325,7 @@ class Plan:
 
 
 def parse_vary(text: str) -> tuple[str, list[str]]:
-    """Parse ``NAME=A,B``. A value with commas stands in double quotes. Raises ``UsageError``."""
+    """Parse ``NAME=A,B``. A value that contains commas must be in double quotes. Raises ``UsageError``."""
     name, equals, values = text.partition("=")
     remember(name, values)
     try:
@@ -328,7 +338,7 @@ def parse_vary(text: str) -> tuple[str, list[str]]:
 
 
 def checksum(*parts: object) -> str:
-    """A short text that changes with the parts."""
+    """Return an eight-digit hexadecimal hash of the arguments."""
     return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
 
 
@@ -355,7 +365,7 @@ def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> d
 def _case(
     values: Mapping[str, Any], files: Sequence[Any], configure: Configure, options: Options, of_drivers: Collection[str]
 ) -> Case:
-    """``of_drivers`` are the properties of all varied databases."""
+    """Build and validate one variant. ``of_drivers`` names the driver properties of all varied databases."""
     texts = {name: _text(value) for name, value in values.items()}
     flags: dict[str, str] = {
         name: Placed(text, "--vary")
@@ -397,14 +407,14 @@ def _told_apart(cases: Sequence[Case]) -> list[Case]:
 
 
 def _settings(case: Case) -> str:
-    """All real values of a variant. Never show or store this."""
+    """Serialise a variant's settings, to detect duplicates. The result has secrets: never show or store it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
     return ascii((case.database, values, case.env))
 
 
 def _undescribed(config: Config) -> tuple[object, ...]:
-    """The secrets that a load step gets. The description of its table leaves them out."""
+    """Return the secret parameters that a scenario's load uses, which the table's manifest omits."""
     if not isinstance(config, ScenarioConfig):
         return ()
     described = description_of(config)
@@ -417,11 +427,11 @@ def _checked(database: str, config: Config, options: Options) -> Job:
             raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
     if options.workers is not None and workers_of(config) and config.origin(WORKERS) == "--vary":
         raise config.error(WORKERS, "--workers would replace each of its values; leave that flag out")
-    if not config.integer("recordcount"):  # the description of the table may have it
+    if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.job(database, config)
     is_local = not workers_for(job, options.workers).are_remote
-    checked = check_job(job, lambda _: None, is_local=is_local)  # each run warns
+    checked = check_job(job, lambda _: None, is_local=is_local)  # each run prints these warnings
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
         checked.check_job(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
@@ -431,7 +441,7 @@ def _checked(database: str, config: Config, options: Options) -> Job:
 
 
 def _workload_file(value: object) -> Scenario | str | None:
-    """What ``-P`` would get for a varied workload; ``None`` if it is a value of the property."""
+    """Convert a varied workload to an argument for ``-P``. Return ``None`` for a value of the ``workload`` property."""
     if isinstance(value, Scenario):
         return value
     text = str(value)

@@ -1,4 +1,4 @@
-"""Recognises the sweeps that an earlier release has begun, although it computed other checksums of their settings."""
+"""Reproduces the settings checksums of earlier releases, so that sweeps which they started can be resumed."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ _BATCH_SIZES_IN_0_5 = {"scenario tpcb": "10000"}
 
 
 def released_checksums(plan: Plan, case: Case) -> list[str]:
-    """The checksums that releases have computed for a variant, the latest first."""
+    """Return a variant's checksums as earlier releases computed them, the latest release first."""
     return [_as_in_0_6(plan, case), _as_in_0_5(plan, case), _as_in_0_4(plan, case), _as_in_b6362a7(plan, case)]
 
 
 def default_folder(plan: Plan) -> Path:
-    """The folder of a sweep without ``--out``."""
+    """Return the folder for a sweep without ``--out``, reusing one that an earlier release created."""
     own = Path(plan.folder_name)
     of_releases = zip(*(released_checksums(plan, case) for case in plan.cases), strict=True)
     released = (Path(f"sweep-{checksum(*checksums)}") for checksums in of_releases)
@@ -34,14 +34,17 @@ def default_folder(plan: Plan) -> Path:
 
 
 def _as_in_0_6(plan: Plan, case: Case) -> str:
-    """The checksum with a model's earlier statements. Such a sweep continues, and its result has a warning."""
+    """Return the checksum of version 0.6, where some built-in scenarios had different statements.
+
+    Such a sweep is resumed, and its result has a warning.
+    """
     if case.identity is None or not case.identity.checksum_in_0_6:
         return plan.checksum(case)
     return plan.checksum_with(case, case.settings, case.identity.checksum_in_0_6)
 
 
 def _as_in_0_5(plan: Plan, case: Case) -> str:
-    """It took a model's own ``batch.size`` for a setting."""
+    """Return the checksum of version 0.5, which included a built-in scenario's preset ``batch.size``."""
     config, size = case.config, _BATCH_SIZES_IN_0_5.get(case.config.text("workload"))
     if case.identity is None or size is None or is_explicit(config, "batch.size"):
         return plan.checksum(case)
@@ -50,14 +53,14 @@ def _as_in_0_5(plan: Plan, case: Case) -> str:
 
 
 def _as_in_0_4(plan: Plan, case: Case) -> str:
-    """Some models had other files."""
+    """Return the checksum of version 0.4, where some built-in scenarios had different files."""
     if case.identity is None or not case.identity.checksum_in_0_4:
         return plan.checksum(case)
     return plan.checksum_with(case, case.settings, case.identity.checksum_in_0_4)
 
 
 def _as_in_b6362a7(plan: Plan, case: Case) -> str:
-    """It masked more values, and did not look at the modules that a scenario imports."""
+    """Return the checksum of release b6362a7, which masked more values and ignored a scenario's imports."""
     config, of_scenario = case.config, None
     if case.identity is not None:
         of_scenario = case.identity.checksum

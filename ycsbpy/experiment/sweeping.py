@@ -1,4 +1,4 @@
-"""Performs the runs of a sweep one after the other. The command line and the library both come here."""
+"""Executes the runs of a sweep in sequence, for both the command line and the Python API."""
 
 from __future__ import annotations
 
@@ -45,10 +45,11 @@ __all__ = ["perform_sweep"]
 async def perform_sweep(
     plan: Plan, path: Path, *, stop: StopSignal, say: Say, observer: Observer | None = None, is_temporary: bool = False
 ) -> SweepResult:
-    """Do the runs whose reports are not in the folder yet, and write the page and the CSV file. A stopped sweep keeps
-    its tables, unless its folder ``is_temporary``. It ends early if mistakes in scenarios leave nothing to measure.
+    """Execute the runs that have no report in the folder yet, then write the HTML page and the CSV file.
 
-    Raises ``YcsbpyError`` if it cannot begin, or cannot save."""
+    A stopped sweep keeps its tables, unless ``is_temporary`` is set. The sweep ends early if script errors leave
+    nothing to measure. Raises ``YcsbpyError`` if it cannot start or cannot save.
+    """
     with locked(path):
         folder = Folder(path, plan)
         for line in plan.lines(folder.left):
@@ -75,7 +76,7 @@ class _Sweep:
         self._clusters = Clusters(stack, say)
         self._tables = Tables(plan, folder, self._load, self._detail)
         self._may_work = {_source_of(case) for case in plan.cases}
-        """The groups of variants that have not shown a mistake in their scenario."""
+        """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.left) < len(plan.runs)
 
     async def perform(self, *, is_temporary: bool) -> None:
@@ -101,12 +102,13 @@ class _Sweep:
         await asyncio.to_thread(self._tables.data.survey, self._clusters.config)
         for line in self._tables.data.lines(self._folder.left):
             self._say(line)
-        with suppress(ClusterError):  # the end of the sweep names the tables that stay
+        with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
             await self._tables.drop_earlier(self._clusters.config)
         self._folder.save()
 
     async def _run(self, run: Run) -> None:
-        """Leave a report, or note why there is none. An interrupted run leaves nothing, so it is repeated."""
+        """Execute one run, and save its report or its failure. An interrupted run saves nothing, so it runs again
+        later."""
         try:
             document = await self._measured(run)
         except YcsbpyError as error:
@@ -143,7 +145,7 @@ class _Sweep:
             await self._stop.unless_requested(run_before(options.before, run, pd, options.before_timeout))
         if not self._stop.reason and case.has_tables:
             config = await self._tables.prepared(case, config)
-        elif not database_of(case.database, config).capabilities.keeps_data:  # each of its runs loads
+        elif not database_of(case.database, config).capabilities.keeps_data:  # each run loads its own data
             config = self._tables.data.sized(case, config)
         if self._stop.reason:
             return None
@@ -157,7 +159,7 @@ class _Sweep:
         return document
 
     async def _load(self, job: Job) -> Document:
-        """The tables are loaded from this machine, and the runs' number of workers may not suit a load."""
+        """Run a load on this machine. ``--workers`` is ignored, because the number of workers may not suit a load."""
         return await self._job(job, on_workers(None if self._options.workers is None else "1"))
 
     async def _job(self, job: Job, how: Perform) -> Document:
@@ -178,14 +180,16 @@ class _Sweep:
 
 
 def _source_of(case: Case) -> tuple[str, ...]:
-    """What the variants have in common that would all meet the same mistake: all but their clients, rate and time."""
+    """Return a key for the variants that would hit the same script error: all values except clients, rate and time."""
     of_runs = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
     return tuple(value for name, value in case.values.items() if name not in of_runs)
 
 
 def _command(plan: Plan) -> list[str]:
-    """The command line for the reports, without the text of ``--before``, in which secrets cannot be recognised. A
-    sweep from Python has none."""
+    """Return the command line to store in reports; empty for a sweep started from Python.
+
+    The ``--before`` command is omitted, because secrets in it cannot be recognised.
+    """
     arguments = sys.argv[1:]
     if arguments[:1] != ["sweep"]:
         return []
@@ -194,7 +198,7 @@ def _command(plan: Plan) -> list[str]:
         words += argument.split("=", 1) if argument.startswith(("--before=", "--vary=")) else [argument]
     shown = ["…" if flag == "--before" else word for flag, word in pairwise(["", *words])]
     configs = [case.job.config for case in plan.cases]
-    secret = set.intersection(*(config.secret_names() for config in configs))  # one variant may not know another's
+    secret = set.intersection(*(config.secret_names() for config in configs))  # known properties vary by variant
     secret |= {name for config in configs for name, entry in config.properties.items() if entry.secret}
     return masked_arguments(shown, secret)
 

@@ -40,7 +40,7 @@ _SWEEP = "the sweep"
 
 
 class Tables:
-    """The tables of a sweep. Variants with the same ``key`` share one."""
+    """Loads, reuses and drops the tables of a sweep. Variants with the same ``key`` share a table."""
 
     def __init__(self, plan: Plan, folder: Folder, perform: Callable[[Job], Awaitable[Document]], say: Say) -> None:
         self._options = plan.options
@@ -49,7 +49,7 @@ class Tables:
         self.data = DataPlan(plan, folder.state)
         self.key = dict(self.data.key)
         self.users = {key: case for case, key in self.key.items()}
-        """One variant for each table."""
+        """For each table key, one variant that uses the table."""
         self._told: set[str] = set()
 
     async def drop_earlier(self, config_of: Callable[[Case], Config]) -> None:
@@ -65,7 +65,7 @@ class Tables:
             del self._state.tables[key]
 
     async def prepared(self, case: Case, config: Config) -> Config:
-        """Return the configuration of a run with its table, which is loaded. Raises ``YcsbpyError``."""
+        """Load a run's table if necessary, and return the configuration that selects it. Raises ``YcsbpyError``."""
         await asyncio.to_thread(self.data.refresh, case, config)
         config = self.data.sized(case, config)
         if self.data.uses_users_tables(case):
@@ -102,8 +102,10 @@ class Tables:
             self._say("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _share_or_free_names(self, case: Case, config: Config) -> None:
-        """If another variant has loaded tables with this variant's names into its database, share or drop them. Only
-        the server can tell, because a database may have several addresses, as with a proxy."""
+        """Share or drop tables with the same names that another variant has loaded into this variant's database.
+
+        This queries the server, because one database may have several addresses, as with a proxy.
+        """
         own = self._state.tables.get(self.key[case])
         if own is not None and own.state == "ready":
             return
@@ -126,7 +128,7 @@ class Tables:
             self.forget(case)
 
     async def _drop(self, case: Case, own: Config) -> None:
-        if self._keeps_its_table(own):  # an earlier release has noted a table that it never made
+        if self._keeps_its_table(own):  # an earlier release recorded a table that it never created
             return
         table = make_workload(own, 0).table  # a class may add a suffix to the name
         own = with_default_table(writable(own), table, _SWEEP)
@@ -138,17 +140,17 @@ class Tables:
             self._say(remark)
 
     def forget(self, case: Case) -> None:
-        """The table of this variant is gone."""
+        """Remove a variant's table from the sweep's state, without dropping it."""
         if self._state.tables.pop(self.key[case], None):
             self._folder.save()
 
     def _keeps_its_table(self, config: Config) -> bool:
-        """Whether the workload is a class that ignores the sweep's name for a table. Its table is the user's."""
+        """Whether a workload class ignores the table name that the sweep sets. Its table then belongs to the user."""
         named = self._at(config, OwnTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 
     async def _load_class_table(self, case: Case, config: Config) -> None:
-        """Such a table cannot be replaced, so each run gets its records by writing them again."""
+        """Load a workload class's fixed table. The sweep may not drop it, so the records are rewritten for each run."""
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
         if name not in self._told:
@@ -170,7 +172,7 @@ class Tables:
             try:
                 with suppress(LoadComplete):
                     await self._perform_load(case, await asyncio.to_thread(resumed_job, database, config))
-            except UsageError as error:  # the table is the sweep's own, so it need not ask
+            except UsageError as error:  # the sweep owns the table, so it may drop it
                 self._say(f"its load cannot be continued, so it begins again ({error})")
                 await self._drop(case, config)
             else:
@@ -187,7 +189,7 @@ class Tables:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _mark(self, key: str, state: str) -> OwnTable:
-        """Note what will happen to a table before it does, in case the sweep is killed."""
+        """Save a table's next state before the table is changed, in case the sweep is killed."""
         table = self._state.tables[key] = OwnTable(self._state.tables[key].number, state)
         self._folder.save()
         return table
@@ -197,5 +199,5 @@ class Tables:
 
 
 def _tables_text(case: Case, table: str) -> str:
-    """Name what holds the records. For a scenario with tables of its own, ``table`` only names the metadata."""
+    """Describe a variant's tables for a message. If a scenario creates its own, ``table`` only names the metadata."""
     return "scenario's tables" if case.table_names or case.has_unnamed_tables else f"table {printable(table)}"

@@ -24,18 +24,18 @@ __all__ = ["UsersData", "check_names_are_free", "find_users_data", "has_table"]
 
 
 class UsersData(NamedTuple):
-    """The tables that ``run`` would use for a variant."""
+    """The user's existing tables that a plain ``ycsbpy run`` of a variant would use."""
 
     properties: dict[str, str] | None = None
-    """The values that their manifest or their size adds to the user's settings; ``None`` if neither is known."""
+    """The properties derived from the tables' manifest or size; ``None`` if neither is known."""
     fits: bool = False
-    """Whether they have the records that the variant needs."""
+    """Whether the tables have the records that the variant needs."""
     has_fixed_names: bool = False
-    """Whether the scenario's statements name them, so that the sweep cannot load a second copy."""
+    """Whether the scenario hard-codes the table names, so that the sweep cannot load a second copy."""
 
 
 def find_users_data(case: Case, config: Config, state: SweepState) -> UsersData:
-    """Read from the variant's server. Raises ``YcsbpyError``."""
+    """Look up the user's existing tables on a variant's server. Raises ``YcsbpyError``."""
     database = case.database
     if case.has_external_tables:
         return UsersData(_changes(config, described(database, config)), fits=True, has_fixed_names=True)
@@ -51,7 +51,8 @@ def find_users_data(case: Case, config: Config, state: SweepState) -> UsersData:
 
 
 def check_names_are_free(case: Case, config: Config) -> None:
-    """Raise ``UsageError`` if the tables of a scenario exist, since the sweep cannot give its own ones other names."""
+    """Raise ``UsageError`` if a scenario's tables already exist, because the sweep cannot load them under other
+    names."""
     existing = "the tables" if _has_loaded_unnamed(case, config) else ""
     if case.table_names:
         existing = ask(case.database, config, None, lambda _, table: life_of(config).loaded_tables_text(table), "")
@@ -63,7 +64,7 @@ def check_names_are_free(case: Case, config: Config) -> None:
 
 
 def _complete_by_manifest(stored: Description, config: Config) -> tuple[Config, bool]:
-    """Take what the user has not set from a manifest, and say whether its table fits."""
+    """Fill in unset properties from a manifest. Return the configuration, and whether the table matches it."""
     given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
     config = stored.taken(config, {**stored.properties, **stored.of_load, **given}, "")
     wanted = Description.of(config)
@@ -74,7 +75,8 @@ def _complete_by_manifest(stored: Description, config: Config) -> tuple[Config, 
 
 
 def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
-    """Whether tables without a manifest are the user's choice, like those from a backup, and no sweep's own."""
+    """Whether to use tables without a manifest, such as a restored backup: the user chose them, and no sweep owns
+    them."""
     if not case.table_names:
         return config.was_set("table") or config.boolean("ignoremanifest")
     if config.boolean("ignoremanifest"):
@@ -84,7 +86,7 @@ def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
         if (own_tables := capabilities_of(driver).own_tables) is None:
             return False
         notes = {}
-        with suppress(ClusterError):  # a backup may lack the table of the metadata
+        with suppress(ClusterError):  # a backup may lack the metadata table
             notes = await own_tables(driver).other_notes(table.name, CREATED)
         parsed = (CreatedNote.parse(text, name) for name, text in notes.items())
         return not any(note and case.table_names & note.tables.keys() for note in parsed)
@@ -94,7 +96,7 @@ def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
 
 
 def has_table(case: Case, config: Config, name: str) -> bool:
-    """Whether the variant's server has the metadata of the sweep's table with this name."""
+    """Whether the variant's server has metadata for the named sweep table."""
     return bool(ask(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 
