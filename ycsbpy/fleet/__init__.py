@@ -1,1 +1,1 @@
-"""Several load generators: merges the results of shards, and runs jobs on the workers of a Dask cluster."""
+"""Runs a job on several local processes or Dask workers, and merges the results of its shards."""

@@ -1,6 +1,6 @@
-"""Sends exact histograms, and adds those of many workers.
+"""Packs latency histograms without loss for transfer, and sums the histograms of many workers.
 
-A histogram has 33,792 counters, of which one second uses few. Only those travel, and only those are added.
+A histogram has 33,792 counters, and few are used in one second. Only the nonzero counters are sent and added.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ class _PackedCounts(NamedTuple):
 
 
 PackedSeries: TypeAlias = dict[str, list[_PackedCounts]]
-"""The service times of each series. If the phase has a target, the response times follow."""
+"""Packed histograms by series name: the service times, then the response times if the phase has a target rate."""
 
 
 def pack_series(series: Mapping[str, Series]) -> PackedSeries:
-    """Pack all series but the total, which is a sum."""
+    """Pack latency histograms for transfer. The total is skipped, because the receiver can compute it."""
     return {
         name: [
             _PackedCounts(counts.sparse(), counts.sum_ns, counts.min_ns, counts.max_ns)
@@ -45,12 +45,12 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
 
 
 def with_total(series: Mapping[str, Series]) -> dict[str, Series]:
-    """The series with that of all successful operations."""
+    """Return the latency series plus a ``TOTAL`` series that sums all successful operations."""
     return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
 
 
 class SeriesSum:
-    """The sum of packed series."""
+    """Accumulates the packed latency histograms that workers send."""
 
     def __init__(self) -> None:
         self._sums: dict[str, dict[int, _CountsSum]] = defaultdict(lambda: defaultdict(_CountsSum))

@@ -1,6 +1,6 @@
-"""The parent's side of the talk with the workers of one job (``messages``).
+"""Coordinates the workers of one job from the parent process. ``messages`` describes the protocol.
 
-A worker that dies does not stop the others. What it has sent until then counts.
+If a worker dies, the others continue, and the measurements that it has already sent are kept.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ __all__ = ["Crew"]
 
 _LEAD_PER_WORKER_NS = 5_000_000
 _GIVE_UP_S = 10.0
-"""How long workers get to end their job when they must give up their operations in flight."""
+"""How long workers may take to exit after a forced stop, which abandons their operations in flight."""
 
 
 class Crew:
-    """The workers of one job. Each runs a shard of it. ``say`` gets the lines of all workers."""
+    """Coordinates the workers of one job, each of which runs one shard. Their status lines go to ``say``."""
 
     def __init__(
         self, links: Sequence[Link], running: RunningJob, say: Say, now_s: Callable[[], float] = time.monotonic
@@ -57,9 +57,10 @@ class Crew:
         self._members = [Member(Shard(index, len(links)), link, now_s()) for index, link in enumerate(links)]
         self._news = asyncio.Event()
         self._live: Live | None = None
-        """It is there from the first phase on. Until then the workers wait, and touch no table."""
+        """The combined progress of the current phase. ``None`` before the first phase, while workers wait and touch no
+        table."""
         self.has_started = False
-        """Whether a phase has begun, perhaps a warm-up."""
+        """Whether any phase, including a warm-up, has started."""
         self._is_measuring = False
         self._started_wall_ns, self._started_s = 0, 0.0
         self._forced_s: float | None = None
@@ -69,9 +70,10 @@ class Crew:
             member.link.lost = partial(self._lose, member)
 
     async def begin(self, job: bytes) -> None:
-        """Give the workers their packed ``JobFacts``, and wait until they have checked them. Raises their errors."""
+        """Send the pickled ``JobFacts`` to the workers and wait until all have validated the job. Re-raises a worker's
+        error."""
         for member in self._members:
-            await member.link.open()  # together, they would measure their clocks less exactly
+            await member.link.open()  # one at a time, for more accurate clock offsets
             member.heard_s = self._now_s()
             on_host = sum(other.link.host == member.link.host for other in self._members)
             _send(member, messages.Order(job, member.shard, on_host))
@@ -80,8 +82,10 @@ class Crew:
             raise failure
 
     async def run_phase(self, order: PhaseOrder) -> Summary:
-        """The ``PhaseRunner`` of the workers. Raises the error of a worker that cannot begin, and ``Interrupted`` if a
-        stop has come before any phase."""
+        """Run one phase on all workers and return the merged summary. Implements ``PhaseRunner``.
+
+        Raises the error of a worker that cannot start, or ``Interrupted`` if the job was stopped before any phase.
+        """
         is_step = self._running.job.search is not None
         self._is_measuring, self._live = False, Live(order, self._members)
         if is_step:
@@ -97,7 +101,8 @@ class Crew:
         return document.phases[-1]
 
     async def finish(self) -> Document:
-        """Let the workers end their job. Return their merged documents; the phases in it are not the result."""
+        """Let the workers finish, and return their merged report. Take phase results from ``run_phase``, not from this
+        report."""
         if self._result is not None:
             return self._result
         for member in self._members:
@@ -112,14 +117,14 @@ class Crew:
         return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._members})
 
     async def close(self) -> None:
-        """End the workers' job if it still runs, for example after an error."""
+        """Force any workers that are still running to stop, for example after an error."""
         self._forced_s = self._forced_s or self._now_s()
         for member in self._members:
             _send(member, messages.Stop(INTERRUPT, is_forced=True))
             _send(member, messages.Finish())
         await self._wait_until(lambda: all(member.has_ended for member in self._members))
 
-    # ---- the course of a phase
+    # ---- running a phase
 
     def _order_step(self, order: PhaseOrder) -> None:
         for member in self._members:
@@ -158,7 +163,7 @@ class Crew:
         live.end()
 
     def _passing_on(self, stop: StopSignal) -> AbstractContextManager[None]:
-        """Send each request to stop to the workers while the block runs."""
+        """Return a context manager that forwards stop requests to the workers."""
 
         def pass_on() -> None:
             is_for_step = stop is not self._running.stop
@@ -170,7 +175,7 @@ class Crew:
         return stop.listening(pass_on)
 
     def _failure(self) -> YcsbpyError | None:
-        """Why the measured phase cannot begin."""
+        """Return the error that prevents the measured phase from starting, if any."""
         if self._is_measuring or self._running.stop.reason:
             return None
         for member in self._members:
@@ -183,7 +188,7 @@ class Crew:
         return None
 
     def _answer(self) -> None:
-        """If all workers wait for each other, let them go on."""
+        """Release the barrier if every busy worker has reached it."""
         busy = [member for member in self._members if member.is_busy]
         if self._live is None or not busy or not all(member.question for member in busy) or self._failure():
             return
@@ -197,7 +202,8 @@ class Crew:
             self._start(busy, self._live)
 
     def _release_held_back(self) -> None:
-        """Let workers proceed. Before the measured phase they log in, so only a limited number works at a time."""
+        """Send the queued ``Proceed`` messages. Before the measured phase, workers log in to the database, so only
+        ``MAX_LOGINS`` proceed at a time."""
         unblocked = [member for member in self._members if member.is_busy and member.question is None]
         working = sum(member.held_back is None for member in unblocked)
         for member in unblocked:
@@ -206,7 +212,7 @@ class Crew:
                 member.held_back, working = None, working + 1
 
     def _start(self, members: Sequence[Member], live: Live) -> None:
-        """Let workers that are ready begin at the same moment."""
+        """Send a common start time to the workers that are ready."""
         lead_ns = members[0].link.lead_ns + _LEAD_PER_WORKER_NS * len(members)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
@@ -222,7 +228,7 @@ class Crew:
             _send(member, messages.StartAt(start_ns + member.link.clock_offset_ns))
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
-        """Wait for messages until the condition holds, and give up workers that are silent."""
+        """Wait until the condition holds. Workers that time out meanwhile are marked as lost."""
         while not condition():
             self._news.clear()
             began = self._now_s()
@@ -267,7 +273,7 @@ class Crew:
                 self._changed()
 
     def _lose(self, member: Member, why: str) -> None:
-        """Continue without a worker."""
+        """Mark a worker as lost, abort it, and continue with the others."""
         if member.has_ended:
             return
         member.lost, member.has_ended, member.question = why, True, None
@@ -286,15 +292,17 @@ class Crew:
 
     def _merge_results(self, plan: PhasePlan) -> Document:
         job = self._running.job
-        everything = job.config.everything()  # by which the merged figures are judged
+        everything = job.config.everything()  # the merged metrics are checked against these settings
         if job.search is not None:
             everything |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
         documents = {member.shard: self._document_of(member, plan, everything) for member in self._members}
         return merge_shards(documents, None if self._live is None else self._live.windows)
 
     def _document_of(self, member: Member, plan: PhasePlan, everything: dict[str, str]) -> Document:
-        """The result of a worker. Its start is the common one, or later if it was late, whatever the wall clock of its
-        machine says."""
+        """Return a worker's report with its start time on the parent's clock.
+
+        The start is the common start plus the worker's delay. The wall clock of the worker's machine is ignored.
+        """
         started_wall_ns = self._started_wall_ns + member.figures.late_ns
         document = member.document
         if document is None:
@@ -305,7 +313,7 @@ class Crew:
         return replace(document, phases=phases, everything=everything)
 
     def _phases_of_lost(self, member: Member, plan: PhasePlan) -> list[Summary]:
-        if not self._is_measuring:  # a stop has come first
+        if not self._is_measuring:  # the job was stopped before the measured phase
             return []
         phases = (phase for one in self._members if one.document for phase in one.document.phases)
         others_ns = max((phase.elapsed_ns for phase in phases), default=member.figures.end_ns)
@@ -319,5 +327,5 @@ def _send(member: Member, message: messages.ToWorker) -> None:
 
 
 def _share_of(plan: PhasePlan, shard: Shard) -> PhasePlan:
-    """A worker's part of a phase. Only the parent judges objectives."""
+    """Return the phase plan for one shard. It has no SLOs, because only the parent evaluates them."""
     return replace(plan, shard=shard, clients=shard.share(plan.clients), all_clients=plan.clients, objectives=())

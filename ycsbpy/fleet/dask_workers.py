@@ -1,4 +1,4 @@
-"""The workers of a Dask cluster. Each runs a ``Worker`` as one task.
+"""Runs a job's shards on a Dask cluster, with one ``Worker`` task on each Dask worker.
 
 Messages to a task go through ``_deliver``, which Dask runs in the same process. Messages from a task are Dask events.
 """
@@ -33,8 +33,10 @@ _WATCH_S = 0.25
 _TRIPS = 20
 _GOOD_TRIP_NS = 5_000_000
 _LONGEST_NS = NS_PER_SECOND // 2
-"""The difference of the clocks is measured by this number of messages to each worker, and by more for at most this time
-if no message was fast. The fastest one counts; the result is wrong by at most half of its time."""
+"""The time limit for extra clock probes, which are sent if none of the first ``_TRIPS`` round trips was fast.
+
+The fastest round trip gives the clock offset, with an error of at most half its duration.
+"""
 
 
 @asynccontextmanager
@@ -45,7 +47,7 @@ async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
         from distributed import Client
     except ImportError as error:
         raise DriverError(f"--workers {address} needs Dask; run python -m pip install distributed ({error})") from error
-    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what happens to workers is in the report
+    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # worker failures appear in the report
     try:
         client = await Client(address, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=_CONNECT_S)
     except (OSError, ValueError, TypeError) as error:
@@ -66,7 +68,7 @@ async def _close(client: Any) -> None:
 
 
 async def _hosts(client: Any, where: str) -> dict[str, str]:
-    """The addresses of the workers and the names of their machines. Raises ``ClusterError`` if one cannot be used."""
+    """Return the host name of each Dask worker by address. Raises ``ClusterError`` if a worker is unusable."""
     addresses = list(await client.nthreads())
     if not addresses:
         raise ClusterError(f"--workers {where}: the scheduler has no workers")
@@ -75,8 +77,10 @@ async def _hosts(client: Any, where: str) -> dict[str, str]:
 
 
 async def _checked_host(client: Any, address: str) -> str:
-    """Check a worker's version, and return the name of its machine. The questions are functions of Python's own
-    library, because another version of ycsbpy may lack ours."""
+    """Check a worker's ycsbpy version and return its host name.
+
+    Only standard library functions are called remotely, because the worker may have another version of ycsbpy.
+    """
     version = await _ask(client, address, partial(pkgutil.resolve_name, "ycsbpy:__version__"))
     if version != __version__:
         raise ClusterError(f"worker {address}: has ycsbpy {version}, and this is {__version__}")
@@ -84,19 +88,19 @@ async def _checked_host(client: Any, address: str) -> str:
 
 
 async def _ask(client: Any, address: str, question: Callable[[], Any]) -> Any:
-    """Return what a function returns on a worker. Raises ``ClusterError`` if the worker does not answer."""
+    """Call a function on a Dask worker and return its result. Raises ``ClusterError`` on failure or timeout."""
     try:
         async with asyncio.timeout(ANSWER_S):
             return (await client.run(question, workers=[address]))[address]
     except TimeoutError as error:
         raise ClusterError(f"worker {address}: no response within {ANSWER_S} s; restart or remove it") from error
-    except Exception as error:  # Dask raises what the worker has raised, or that it is gone
+    except Exception as error:  # the worker's own exception, or Dask's error for a lost worker
         advice = f"; it needs ycsbpy {__version__}" if isinstance(error, ImportError) else ""
         raise ClusterError(f"worker {address}: cannot be used: {type(error).__name__}: {error}{advice}") from error
 
 
 async def _offset_ns(client: Any, address: str, clock: Callable[[], int] = time.monotonic_ns) -> int:
-    """How far the monotonic clock of a worker is ahead of ours."""
+    """Measure how far a worker's monotonic clock is ahead of the local one."""
     trips: list[tuple[int, int]] = []
     began = clock()
     while len(trips) < _TRIPS or (min(trips)[0] > _GOOD_TRIP_NS and clock() - began < _LONGEST_NS):
@@ -119,7 +123,7 @@ def _changed(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -
 
 
 class _DaskLink(Link):
-    """The task on one worker."""
+    """The message channel to the task on one Dask worker."""
 
     lead_ns = 300_000_000
 
@@ -145,7 +149,7 @@ class _DaskLink(Link):
         self._outbox.put_nowait(data)
 
     def give_up(self) -> None:
-        """Release the task, or Dask would run it again."""
+        """Cancel the worker's task. Its future must be released, or Dask would run the task again."""
         for task in self._tasks:
             task.cancel()
         if self._future is not None:
@@ -158,7 +162,7 @@ class _DaskLink(Link):
             try:
                 async with asyncio.timeout(SILENT_S):
                     await self._client.run(_deliver, self.key, data, workers=[self.address])
-            except (OSError, TimeoutError, ValueError):  # the others would wait for it for ever
+            except (OSError, TimeoutError, ValueError):  # otherwise the other workers would wait forever
                 self.lost("a message has not reached it")
 
     async def _follow(self) -> None:
@@ -174,7 +178,7 @@ class _DaskLink(Link):
 # ---- on a worker
 
 _RECEIVERS: dict[str, Callable[[bytes], object]] = {}
-"""Where the messages for the tasks of this process go, by the keys of the tasks."""
+"""The message handler of each task in this process, by Dask task key."""
 
 
 def _deliver(key: str, data: bytes) -> None:
@@ -197,7 +201,7 @@ def _serve(key: str) -> None:
 
 
 async def _end_if_unwanted(worker: Worker, dask_worker: Any, key: str) -> None:
-    """Stop if the client or the scheduler is gone. Dask does not end the thread of a task."""
+    """Stop the worker once the Dask client or scheduler is gone. Dask itself never ends a task's thread."""
     try:
         while _is_wanted(dask_worker, key):  # noqa: ASYNC110  nothing tells us
             await asyncio.sleep(_WATCH_S)

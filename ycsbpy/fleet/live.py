@@ -36,13 +36,15 @@ _LOOK_S = 0.1
 
 
 class Live:
-    """Adds up the ticks of all workers, and reports them once a second to those who follow a phase. The objectives are
-    judged for all workers together."""
+    """Combines the per-second measurements of all workers and passes them to the phase's observer and sinks.
+
+    SLOs are evaluated on the combined measurements.
+    """
 
     def __init__(self, order: PhaseOrder, members: Sequence[Member]) -> None:
         self.objectives = LiveObjectives(order.plan, order.stop, lambda _: self._target)
         self.windows = WindowLog()
-        """The time line of the measured phase. The workers keep none."""
+        """The per-second timeline of the measured phase. Only the parent keeps it."""
         self._order = order
         self._members = members
         self._target: float | None = None
@@ -55,13 +57,13 @@ class Live:
         self._window_records, self._interval_records = RecentRecords(), RecentRecords()
 
     def problem(self, problem: Problem) -> None:
-        """Report a problem of one worker, unless another one had a similar one before."""
+        """Report a worker's problem, unless a similar problem was already reported."""
         if (pattern := without_counts(problem)) not in self._told:
             self._told.add(pattern)
             self._order.observer.problem(problem)
 
     def add(self, member: Member, tick: Tick) -> None:
-        """Add a second of one worker."""
+        """Add one second of measurements from a worker."""
         if tick.exact is None:
             self._add_unmeasured(member, tick.progress)
             return
@@ -72,8 +74,8 @@ class Live:
             self._stores.append(dict(tick.progress.window.stores))
 
     def _add_unmeasured(self, member: Member, progress: Progress) -> None:
-        """Show a warm-up or a load before the measured phase, as soon as each worker has sent a second of it."""
-        is_ahead = member in self._unmeasured  # of another worker, which may have no such phase
+        """Show the progress of a warm-up or unmeasured load, once every worker has reported a second."""
+        is_ahead = member in self._unmeasured  # another worker lags, or has no such phase
         self._unmeasured[member] = progress
         if is_ahead or len(self._unmeasured) >= sum(one.is_busy for one in self._members):
             parts, self._unmeasured = [one for one in self._unmeasured.values() if one.phase == progress.phase], {}
@@ -83,12 +85,12 @@ class Live:
             self._order.observer.progress(replace(reduce(add_fields, parts), window=window))
 
     def begin(self, started_wall_ns: int) -> None:
-        """The measured phase begins."""
+        """Notify the sinks that the measured phase is starting."""
         for sink in self._order.sinks.windows:
             sink.begin(started_wall_ns)
 
     async def run(self) -> None:
-        """Report each second of the phase when all workers have sent it, or a second later. Until cancelled."""
+        """Publish each second's measurements until cancelled. Waits up to one second for late workers."""
         waited = 0.0
         while True:
             await asyncio.sleep(_LOOK_S)
@@ -101,7 +103,7 @@ class Live:
                 waited = 0.0
 
     def end(self) -> None:
-        """Report what came after the last full second."""
+        """Publish the measurements of the final, partial second."""
         if self._stores:
             self._show(max(self._shown_ns + 1, *(member.figures.end_ns for member in self._members)))
 

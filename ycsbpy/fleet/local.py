@@ -34,12 +34,12 @@ from ycsbpy.fleet.worker_process import main; main(*start)"""
 _FOR_PHASES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
 """Modules that a job imports only when it runs a phase."""
 _FOR_DATABASES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
-"""The workers will need those modules of these packages that this process has needed."""
+"""Workers preload the modules of these packages that the parent has already imported."""
 
 
 @asynccontextmanager
 async def local_workers(count: int) -> AsyncIterator[Sequence[Link]]:
-    """Start workers, and end them after the block. Raises ``ClusterError`` if they cannot be started."""
+    """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start."""
     raise_file_limit()
     links: list[_SocketLink] = []
     async with AsyncExitStack() as stack:
@@ -60,8 +60,11 @@ async def local_workers(count: int) -> AsyncIterator[Sequence[Link]]:
 
 
 def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
-    """Start the first worker. It stays in our process group, so that Ctrl-Z also pauses the load. It inherits the
-    blocked Ctrl-C, which only this process handles."""
+    """Start the first worker process, which forks the others.
+
+    The worker stays in the parent's process group, so that Ctrl-Z also pauses the load. It starts with SIGINT blocked,
+    because only the parent handles Ctrl-C.
+    """
     ours = [name for name in list(sys.modules) if name.startswith(_FOR_DATABASES)]
     with OwnModules.set_aside():
         start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*ours, *_FOR_PHASES]]
@@ -71,7 +74,7 @@ def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
     assert process.stdin is not None
-    with suppress(BrokenPipeError), process.stdin:  # its sockets tell that it has ended
+    with suppress(BrokenPipeError), process.stdin:  # an early exit is detected through the sockets
         process.stdin.write(json.dumps(start).encode())
     return process
 
@@ -85,7 +88,7 @@ async def _end(first: subprocess.Popen[bytes], links: Sequence[_SocketLink]) -> 
             async with asyncio.timeout(_END_S):
                 for link in links:
                     await link.is_closed.wait()
-            await asyncio.to_thread(first.wait, _END_S)  # which waits for the others
+            await asyncio.to_thread(first.wait, _END_S)  # the first worker waits for the others
     finally:
         for link in links:
             link.give_up()
@@ -94,7 +97,7 @@ async def _end(first: subprocess.Popen[bytes], links: Sequence[_SocketLink]) -> 
 
 
 class _SocketLink(Link, asyncio.Protocol):
-    """Our end of the socket of one worker."""
+    """The parent's end of the socket to a local worker process."""
 
     lead_ns = 100_000_000
 
@@ -110,13 +113,13 @@ class _SocketLink(Link, asyncio.Protocol):
             self._transport.write(NUMBER.pack(len(data)) + data)
 
     def hang_up(self) -> None:
-        """Tell the worker that no more messages follow."""
+        """Half-close the socket to signal that no more messages follow."""
         if self._transport is not None and not self._transport.is_closing():
             with suppress(OSError):
                 self._transport.write_eof()
 
     def give_up(self) -> None:
-        if self._pid and not self.is_closed.is_set():  # it holds its socket, so the id is still its own
+        if self._pid and not self.is_closed.is_set():  # the socket is still open, so the pid was not reused
             with suppress(ProcessLookupError):
                 os.kill(self._pid, signal.SIGKILL)
         if self._transport is not None:

@@ -1,4 +1,4 @@
-"""What the parent knows about one worker, and how it reaches that worker."""
+"""The parent's record of one worker, and the message channel to that worker."""
 
 from __future__ import annotations
 
@@ -29,29 +29,30 @@ if TYPE_CHECKING:
 __all__ = ["ANSWER_S", "SILENT_S", "Figures", "Link", "Member"]
 
 ANSWER_S = 60
-"""How long a worker may take for an answer before the first phase. It imports ycsbpy and runs the user's code."""
+"""The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
 SILENT_S = 15.0
-"""A worker that has sent nothing for this time is lost."""
+"""A worker that sends no message for this long is considered lost."""
 _SILENT_AT_END_S = 600.0
-"""The same for a worker that has sent all figures. It may run a scenario's checks, whose code can block."""
+"""The heartbeat timeout after a worker's last measurements. It is long because a scenario's checks can block."""
 
 
 class Link(ABC):
-    """The way to one worker. It calls ``heard`` with each message, and ``lost`` with a reason if the worker is gone."""
+    """The message channel to one worker. Calls ``heard`` for each message, and ``lost`` with a reason if the worker is
+    gone."""
 
     lead_ns: int
-    """How long before the start of a phase the worker must be told its time."""
+    """How long in advance the start time of a phase must be sent to the worker."""
 
     def __init__(self, name: str, host: str) -> None:
         self.name = name
         self.host = host
         self.clock_offset_ns = 0
-        """How far the worker's monotonic clock is ahead of ours."""
+        """How far the worker's monotonic clock is ahead of the parent's."""
         self.heard: Callable[[bytes], None] = lambda _: None
         self.lost: Callable[[str], None] = lambda _: None
 
     async def open(self) -> None:  # noqa: B027  optional
-        """Prepare for the first message."""
+        """Set up the channel before the first message is sent."""
 
     @abstractmethod
     def send(self, data: bytes) -> None:
@@ -59,22 +60,22 @@ class Link(ABC):
 
     @abstractmethod
     def give_up(self) -> None:
-        """End the worker's work."""
+        """Abort the worker's job."""
 
 
 @dataclass(slots=True)
 class Figures:
-    """What a worker has sent of the measured phase."""
+    """The measurements received so far from one worker in the measured phase."""
 
     progress: Progress | None = None
     series: SeriesSum = field(default_factory=SeriesSum)
     inner: SeriesSum = field(default_factory=SeriesSum)
     late_ns: int = 0
-    """How long after the common start it began to measure."""
+    """The delay between the common start time and the worker's actual start."""
     end_ns: int = 0
-    """When its last window ended, counted from the common start."""
+    """The end of the worker's latest measurement window, relative to the common start time."""
     are_complete: bool = False
-    """Whether that was the last window of the phase."""
+    """Whether the final measurement window of the phase has arrived."""
 
     def add(self, progress: Progress, exact: ExactWindow) -> None:
         self.series.add(exact.series)
@@ -85,33 +86,37 @@ class Figures:
 
 @dataclass(eq=False, slots=True)
 class Member:
-    """One worker. ``heard_s`` is when its last message came, and ``lost`` says why it ended without a result."""
+    """The parent's record of one worker.
+
+    ``heard_s`` is the time of its last message, and ``lost`` is the reason if it ended without a result.
+    """
 
     shard: Shard
     link: Link
     heard_s: float
     is_checked: bool = False
-    """Whether it has made and checked its job."""
+    """Whether the worker has built and validated its job."""
     question: Waiting | Ready | None = None
-    """What it waits for."""
+    """The worker's barrier request that still awaits a response."""
     held_back: Proceed | None = None
-    """The response to its question, until it is this worker's turn to connect."""
+    """The response to the worker's barrier request, queued until the worker's turn to connect."""
     figures: Figures = field(default_factory=Figures)
     document: Document | None = None
-    """The result of its job, or of the present step."""
+    """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None
     lost: str = ""
     has_ended: bool = False
     lost_s: float = 0.0
-    """When it was given up, or has reported its error."""
+    """The time when the worker was declared lost or reported its error."""
 
     @property
     def is_busy(self) -> bool:
-        """Whether a result is still to come."""
+        """Whether the worker has yet to send a result or an error."""
         return not self.has_ended and self.document is None and self.error is None
 
     def longest_silence_s(self, *, has_started: bool, is_forced: bool) -> float:
-        """After which time without a message it is lost. ``is_forced`` if the user does not want to wait."""
+        """Return how long the worker may send nothing before it is considered lost. ``is_forced`` means that the user
+        forced a stop."""
         if is_forced:
             return SILENT_S
         if not has_started:
@@ -123,10 +128,11 @@ class Member:
         return make_problem(Kind.WORKER_LOST, text, RunError.exit_code)
 
     def summary_of_lost(self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_ns: int) -> Summary:
-        """The result of a worker that was lost while it measured. The other workers have run for ``others_ns``.
+        """Build the summary for a worker that was lost during the measured phase. The other workers ran for
+        ``others_ns``.
 
-        The operations that it may have sent after its last report are of unknown outcome. Those that were due after
-        its loss count as dropped.
+        Operations that the worker may have sent after its last report have an unknown outcome. Operations that were due
+        after its loss count as dropped.
         """
         figures = self.figures
         counts = replace(
@@ -154,7 +160,7 @@ class Member:
 
 
 def _due(plan: PhasePlan, until_ns: int) -> int:
-    """How many operations of a worker's plan were due before a time; 0 without a target."""
+    """Count a worker's operations that were scheduled before ``until_ns``. Returns 0 without a target rate."""
     if plan.seconds:
         until_ns = min(until_ns, round(plan.seconds * NS_PER_SECOND))
     times = due_times(plan)
@@ -162,8 +168,11 @@ def _due(plan: PhasePlan, until_ns: int) -> int:
 
 
 def _most_begun(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
-    """How many of its planned operations a worker can have begun until it was lost: all that were due, or without a
-    target, as many as its clients can send at the fastest pace that it has reported."""
+    """Return an upper bound on the operations that a worker started before it was lost.
+
+    With a target rate, the bound is all operations that were due. Otherwise it assumes that every client continued at
+    the lowest reported latency.
+    """
     if plan.own_target is not None:
         most = _due(plan, lost_ns)
         return most if plan.operations is None else min(most, plan.operations)

@@ -1,7 +1,7 @@
-"""Merges the documents of all shards of a load or run into one document, as if one load generator had done it all.
+"""Merges the reports of all shards of a load or run, as if one load generator had done it all.
 
-Histograms and counts are added, so percentiles are exactly those of all operations together. The problems are found
-again in the merged figures. Documents that do not belong together are rejected.
+Histograms and counts are added, so the percentiles are exact. Problems are detected again from the merged metrics.
+Reports that do not belong together are rejected.
 """
 
 from __future__ import annotations
@@ -44,16 +44,16 @@ APART_NS = NS_PER_SECOND
 """Shards that began further apart than this did not run at the same time."""
 
 _OWN = {"shard", "startat", "label"}
-"""Properties that may differ between the shards, beside those for outputs and for the connection."""
+"""Properties that may differ between shards, in addition to output and connection properties."""
 
 _COUNT = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
 """Matches the counts and times in a text, but no part of an address."""
 
 
 def merge_documents(documents: Mapping[str, Document]) -> Document:
-    """Merge the documents of all shards. The keys are their names for messages.
+    """Validate and merge the reports of all shards. The keys of ``documents`` name the reports in error messages.
 
-    Raises ``UsageError`` if a shard is missing or appears twice, or if the documents are not of the same load or run.
+    Raises ``UsageError`` if a shard is missing or appears twice, or if the reports are not from the same load or run.
     """
     by_shard: dict[Shard, str] = {}
     first_name = next(iter(documents))
@@ -75,9 +75,11 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
 
 
 def merge_shards(documents: Mapping[Shard, Document], time_line: WindowLog | None = None) -> Document:
-    """Merge the documents of all shards, which belong together. ``time_line`` has the windows of the measured phase,
-    if these were merged while it ran."""
-    first = max(documents.values(), key=lambda document: bool(document.driver))  # a lost worker does not know its own
+    """Merge shard reports that are known to belong together.
+
+    ``time_line`` holds the per-second windows of the measured phase, if they were already merged during the run.
+    """
+    first = max(documents.values(), key=lambda document: bool(document.driver))  # a lost worker has no driver info
     titles = dict.fromkeys(phase.phase for document in documents.values() for phase in document.phases)
     events = sorted(
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
@@ -96,7 +98,7 @@ def merge_shards(documents: Mapping[Shard, Document], time_line: WindowLog | Non
 
 
 def _difference(document: Document, first: Document) -> str:
-    """Say in what two documents differ that must be equal for all shards; empty if they belong together."""
+    """Describe the first setting that must match across shards but differs in two reports. Empty if all match."""
     pairs = {"command": (document.command, first.command), "database": (document.database, first.database)}
     pairs |= {"profile": (document.profile, first.profile), "seed": (str(document.seed), str(first.seed))}
     shards = [Shard.parse(one.config.get("shard", str(WHOLE))).count for one in (document, first)]
@@ -130,7 +132,7 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: Wi
     if max(begun) - min(begun) > APART_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))
-        if not has_problem(seen, Kind.STARTED_LATE):  # which says so already
+        if not has_problem(seen, Kind.STARTED_LATE):  # that problem already covers this case
             apart = (max(begun) - min(begun)) / NS_PER_SECOND
             seen.append(make_problem(Kind.NOT_TOGETHER, f"the shards began up to {apart:,.1f} s apart; use --start-at"))
     early = [str(shard) for shard, part in parts.items() if worst and part.stopped_by == worst]
@@ -153,13 +155,13 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: Wi
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
     plan = _plan(document, merged)
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
-    # Only a shard knows after which time it has given up.
+    # Keep the shard's message: only it has the time after which the shard gave up.
     gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == Kind.GAVE_UP}
     return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in problems_of(plan, merged, seen)))
 
 
 def _later(part: Summary, origin_ns: int) -> Sequence[Window]:
-    """The windows of a phase, counted from an earlier origin. Before them, there are empty ones."""
+    """Shift a phase's time windows to an earlier origin, padding the start with empty windows."""
     late_ns = part.started_wall_ns - origin_ns
     if late_ns < APART_NS:
         return part.windows
@@ -179,7 +181,7 @@ def _objectives(document: Document) -> Iterable[Objective]:
 
 
 def _with_generator(shard: Shard, document: Document, part: Summary) -> Summary:
-    """Add what the load generator itself did, unless the document has it already."""
+    """Add the load generator's host, throughput and CPU use to a shard's summary, if they are missing."""
     if part.load_generators:
         return part
     host = str(document.environment.get("hostname", ""))
@@ -189,7 +191,7 @@ def _with_generator(shard: Shard, document: Document, part: Summary) -> Summary:
 
 
 def _plan(document: Document, merged: Summary) -> PhasePlan:
-    """The settings that decide which figures are problems."""
+    """Rebuild the phase plan whose thresholds are used to detect problems in the merged metrics."""
 
     def value(name: str) -> object:
         entry = find_property(name)
@@ -199,7 +201,8 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
     allowed, give_up = value("allowerrors"), value("giveupafter")
     assert isinstance(allowed, AllowedErrors)
     assert isinstance(give_up, float)
-    # Only the shards know whether all records must exist. If too many are missing altogether, one of them says so.
+    # The report does not state whether all records must exist. But if too many are missing in total, at least one shard
+    # has reported that problem.
     finds_all = has_problem(merged.problems, Kind.RECORDS_NOT_FOUND)
     misses = value("allowmisses") if "allowmisses" in document.everything else AllowedErrors(percent=1)
     assert isinstance(misses, AllowedErrors)
@@ -215,17 +218,18 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
 
 
 def _kept(problems: Sequence[Problem]) -> list[Problem]:
-    """The problems that cannot be found in the merged figures."""
+    """Return the problems that cannot be detected again from the merged metrics."""
     return [problem for problem in problems if problem.kind not in FOUND_IN_FIGURES]
 
 
 def without_counts(problem: Problem) -> str:
-    """A text that is equal for the problems of shards that differ only in their figures."""
+    """Return a key for grouping problems that differ only in their numbers."""
     return problem.kind if problem.kind == Kind.DELAYED_BY_PYTHON else _COUNT.sub("", str(problem))
 
 
 def _named(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
-    """Name the shards that have a problem, unless all have the same one. Similar warnings become one."""
+    """Merge the shards' problems, and name the affected shards unless all are affected. Similar warnings are
+    combined."""
     groups: dict[object, dict[Shard, Problem]] = {}
     for shard, having in problems.items():
         for problem in having:

@@ -1,4 +1,4 @@
-"""Merges reports from files. Unlike the documents of workers, they can be damaged, private or of an earlier version."""
+"""Merges report files. Unlike reports sent by workers, files can be damaged, private or from an earlier version."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def merge_files(paths: Iterable[str]) -> Document:
 
 
 def _with_settings(path: str, document: Document) -> Document:
-    """Check the settings that merging uses. Those that the report's version did not have get their defaults."""
+    """Validate the report's settings that merging uses, and add defaults for settings that its version lacked."""
     everything = {**make_config().everything(), **document.everything}
     try:
         Shard.parse(document.config.get("shard", "0/1"))
@@ -56,7 +56,7 @@ def _with_settings(path: str, document: Document) -> Document:
 
 
 def _without_shards(documents: Mapping[str, Document]) -> Document:
-    """Merge reports of schema 1. It had no shards: each load generator ran a command of its own."""
+    """Merge legacy reports (schema 1), which have no shards because each load generator ran a separate command."""
     (first_path, first), *others = documents.items()
     if not others:
         return first

@@ -1,19 +1,20 @@
-"""What a parent and its workers tell each other, over a socket or through Dask.
+"""The messages between the parent process and its workers, sent over a socket or through Dask.
 
     parent                                       worker i of n
-    Order ------------------------------------>  makes its shard of the job, and checks it
-                                     <---------  Waiting
+    AssignShard ------------------------------>  builds and validates its shard of the job
+                                     <---------  AtBarrier
     Proceed (after dropdata) ----------------->  opens its driver, and prepares the table
     RunStep (only in a search) --------------->
-                                     <---------  Waiting
+                                     <---------  AtBarrier
     Proceed (when all wait) ------------------>  connects its clients
                                      <---------  Ready
-    StartAt (when all are ready) ------------->  begins then
+    StartAt (when all are ready) ------------->  starts at that time
                                      <---------  Tick, each second
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
-                                     <---------  Result, or Failed
+                                     <---------  WorkerResult, or Failed
 
-Each phase repeats this from the second ``Waiting`` on. A search sends a ``RunStep`` for each step, and then ``Finish``.
+Each phase repeats this from the second ``Waiting`` on. A capacity search sends a ``RunStep`` for each step, and then
+``Finish``.
 """
 
 from __future__ import annotations
@@ -45,26 +46,25 @@ def pack(message: ToWorker | ToParent) -> bytes:
 
 
 def pack_with_code(value: object) -> bytes:
-    """Like ``pack``, but with the code of the functions and classes that a worker could not import, such as those of a
-    notebook."""
+    """Pickle a value, including the code of functions and classes that a worker cannot import, such as a notebook's."""
     data: bytes = cloudpickle.dumps(value)
     return data
 
 
 def unpack(data: bytes) -> Any:
-    """The reverse of ``pack`` and ``pack_with_code``."""
+    """Unpickle the output of ``pack`` or ``pack_with_code``."""
     return pickle.loads(data)  # noqa: S301  a parent and its workers trust each other
 
 
 @dataclass(frozen=True, slots=True)
 class JobFacts:
-    """What each worker makes its job from."""
+    """The data from which each worker builds its job."""
 
     command: Command
     database: str
     config: Config
     workload: Workload | None
-    """The user's object; ``None`` if the configuration describes the workload."""
+    """The user's workload object, or ``None`` if the workload is built from the configuration."""
     classes_of_main: Mapping[str, object]
     """The classes that properties name as ``__main__:NAME``."""
     existing_data: bool
@@ -77,7 +77,7 @@ class JobFacts:
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """Do this shard. ``job`` is the packed ``JobFacts``, whose unpacking may run the user's code."""
+    """Assigns a shard to a worker. ``job`` is the pickled ``JobFacts``; unpickling it may run user code."""
 
     job: bytes
     shard: Shard
@@ -86,7 +86,8 @@ class Order:
 
 @dataclass(frozen=True, slots=True)
 class Proceed:
-    """All workers wait. These are the values of their ``Waiting``, with ``None`` for a worker that has ended."""
+    """Releases a worker from the barrier. ``values`` has each worker's contribution, or ``None`` for a worker that has
+    ended."""
 
     values: tuple[object, ...]
 
@@ -100,7 +101,7 @@ class StartAt:
 
 @dataclass(frozen=True, slots=True)
 class RunStep:
-    """Run a step of a search. The ``plan`` is that of the worker's shard."""
+    """Requests one step of a capacity search. ``plan`` covers only the worker's shard."""
 
     plan: PhasePlan
     seed: int | None
@@ -108,7 +109,7 @@ class RunStep:
 
 @dataclass(frozen=True, slots=True)
 class Stop:
-    """The state of a ``StopSignal``: that of the job, or that of the last step."""
+    """Forwards a stop request, either for the whole job or for the current step of a capacity search."""
 
     reason: str
     is_forced: bool
@@ -117,7 +118,7 @@ class Stop:
 
 @dataclass(frozen=True, slots=True)
 class Finish:
-    """The search has no more steps."""
+    """Signals that the capacity search has no more steps."""
 
 
 # ---- to the parent
@@ -125,33 +126,33 @@ class Finish:
 
 @dataclass(frozen=True, slots=True)
 class Alive:
-    """The worker runs, although it has nothing to tell."""
+    """A periodic message that shows that the worker is still running."""
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A line for the user."""
+    """A status line that the parent shows to the user."""
 
     text: str
 
 
 @dataclass(frozen=True, slots=True)
 class Noticed:
-    """A problem for the observer."""
+    """Carries a problem that a worker detected to the parent's observer."""
 
     problem: Problem
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """The worker waits for all others, and has a value for them."""
+    """Signals that a worker has reached the barrier. ``value`` is distributed to all workers."""
 
     value: object
 
 
 @dataclass(frozen=True, slots=True)
 class Ready:
-    """The worker's clients are connected, and wait for the start of a phase."""
+    """Signals that a worker's clients are connected and waiting for the phase to start."""
 
     phase: Phase
 
@@ -170,7 +171,10 @@ class ExactWindow:
 
 @dataclass(frozen=True, slots=True)
 class Tick:
-    """A second has ended. If the worker dies, its ticks are its result. Only measured phases have ``exact``."""
+    """A worker's measurements for one second. Only measured phases have ``exact``.
+
+    If the worker dies, its result is rebuilt from these messages.
+    """
 
     progress: Progress
     exact: ExactWindow | None
@@ -178,7 +182,10 @@ class Tick:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The document of the job, or of a step. A measured phase has no windows here, because its ticks had them."""
+    """A worker's report for its job, or for one step of a capacity search.
+
+    The per-second windows of the measured phase are omitted, because ``Tick`` messages already carried them.
+    """
 
     document: Document
     is_of_step: bool = False
@@ -188,7 +195,7 @@ class Result:
 
 @dataclass(frozen=True, slots=True)
 class Failed:
-    """The job has ended with an error, or a step could not begin."""
+    """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
     is_of_step: bool = False

@@ -1,6 +1,6 @@
-"""A worker: does one shard of a job as any job is done, and tells its parent what happens (``messages``).
+"""Runs one shard of a job in a worker, and reports to the parent process (see ``messages``).
 
-It begins no phase until the parent sends a start time. So a task that Dask runs a second time does nothing.
+No phase starts until the parent sends a start time, so a task that Dask runs a second time does nothing.
 """
 
 from __future__ import annotations
@@ -46,12 +46,12 @@ __all__ = ["IS_WORKER", "Worker"]
 _ALIVE_S = 3.0
 
 IS_WORKER = ContextVar("is_worker", default=False)
-"""Whether this code runs in a worker. A module that starts workers when it is imported would do so again in each."""
+"""Whether this code runs in a worker. Prevents endless spawning by a module that starts workers on import."""
 
 
 class Worker:
-    """Does the shard that its parent orders. ``send`` takes the messages to the parent. Call all methods on one event
-    loop."""
+    """Runs the shard that the parent process assigns. ``send`` delivers messages to the parent. Call all methods on one
+    event loop."""
 
     def __init__(self, send: Callable[[bytes], object]) -> None:
         self.stop = StopSignal()
@@ -63,7 +63,7 @@ class Worker:
         self._reporter = _Reporter(self._tell, self._start)
 
     def receive(self, data: bytes) -> None:
-        """Take a message of the parent."""
+        """Handle a message from the parent process."""
         match message := messages.unpack(data):
             case messages.Order():
                 self._order.put_nowait(message)
@@ -79,12 +79,12 @@ class Worker:
                 self._start.answer(message)
 
     def abandon(self) -> None:
-        """End as soon as possible, because the parent is gone."""
+        """Stop the job as soon as possible, because the parent process is gone."""
         _request(self.stop, INTERRUPT, is_forced=True)
         self.receive(messages.pack(messages.Finish()))
 
     async def serve(self) -> None:
-        """Do the job, and send its result."""
+        """Wait for a shard assignment, run it, and send the result to the parent."""
         IS_WORKER.set(True)
         signs_of_life = asyncio.create_task(self._stay_alive())
         try:
@@ -122,7 +122,7 @@ class Worker:
         return await perform_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
 
     async def _run_steps(self, job: Job, run: PhaseRunner, order: PhaseOrder) -> Summary:
-        """Take the place of the search, which the parent does. The driver stays open from step to step."""
+        """Run the steps that the parent's capacity search requests. The driver stays open between steps."""
         summary, workload = None, order.workload
         while (received := await self._steps.get()) is not None:
             step, stop = received
@@ -142,7 +142,8 @@ class Worker:
         return summary
 
     async def _next_workload(self, order: PhaseOrder, last: Workload, step: messages.RunStep) -> Workload:
-        """The workload with the seed of a step. It inserts after the records of all workers."""
+        """Return the workload for the next search step, reseeded and with inserts that start after all workers'
+        records."""
         workload, free = order.workload, 0
         if workload.appends_from:
             assert order.driver is not None
@@ -168,13 +169,13 @@ def _unpack_job(order: messages.Order) -> messages.JobFacts:
 
 
 def _without_sent_windows(document: Document) -> Document:
-    """The parent has the time line of the measured phase."""
+    """Remove the measured phase's per-second windows from a report, because the parent already has them."""
     phases = (replace(one, windows=()) if one.phase == document.command else one for one in document.phases)
     return replace(document, phases=tuple(phases))
 
 
 def _sendable(error: Exception) -> YcsbpyError:
-    """An error with the same text that the parent can unpack."""
+    """Convert an exception to an error with the same message that the parent can unpickle."""
     if not isinstance(error, YcsbpyError):
         return RunError(f"{type(error).__name__}: {error}")
     kind = next(kind for kind in type(error).__mro__ if kind.__module__ == errors.__name__)
@@ -182,7 +183,7 @@ def _sendable(error: Exception) -> YcsbpyError:
 
 
 def _request(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
-    """Request a stop. Unlike a second Ctrl-C, a repeated message forces nothing."""
+    """Request a stop idempotently: unlike a second Ctrl-C, a repeated message does not force the stop."""
     if not stop.reason:
         stop.request(reason)
     if is_forced and not stop.forced:
@@ -194,19 +195,19 @@ def _pass_on(source: StopSignal, target: StopSignal) -> None:
 
 
 class _StartByParent(CommonStart):
-    """Asks the parent before each phase."""
+    """Synchronizes the start of each phase with the other workers, through the parent process."""
 
     def __init__(self, tell: Callable[[messages.ToParent], None]) -> None:
         self.late_ns = 0
         self.start_ns = 0
-        """The common start of the latest phase."""
+        """The common start time of the latest phase."""
         self.first_ns: int | None = None
-        """The common start of the first measured phase, from which the parent counts."""
+        """The common start time of the first measured phase, which is the origin of the parent's timeline."""
         self._tell = tell
         self._answer: asyncio.Future[Any] | None = None
 
     def answer(self, message: messages.Proceed | messages.StartAt) -> None:
-        """Take the parent's answer, unless a stop has ended the wait for it."""
+        """Deliver the parent's response to the pending request, unless a stop has cancelled that request."""
         if self._answer is not None and not self._answer.done():
             self._answer.set_result(message)
 
@@ -216,7 +217,7 @@ class _StartByParent(CommonStart):
         return await self._answer
 
     async def meet(self, value: object) -> tuple[Any, ...]:
-        """Wait for all other workers, and return the values of all."""
+        """Wait until all workers reach this barrier, and return every worker's ``value``."""
         answer: messages.Proceed = await self._ask(messages.Waiting(value))
         return answer.values
 
@@ -226,7 +227,7 @@ class _StartByParent(CommonStart):
     async def share(self, value: Any) -> Any:
         try:
             packed = messages.pack_with_code(value)
-        except Exception as error:  # objects raise what they like
+        except Exception as error:  # pickling a user's object can raise anything
             raise RunError(f"a result of before_run cannot be sent to the other workers: {error}") from error
         first = (await self.meet(packed))[0]
         return None if first is None else messages.unpack(first)
@@ -239,18 +240,20 @@ class _StartByParent(CommonStart):
 
 
 class _Reporter(Silent):
-    """Sends a tick each second. It is the observer of the job, and a sink of its measured phases."""
+    """Sends the worker's progress and histograms to the parent each second. Acts as the job's observer and as a window
+    sink."""
 
     def __init__(self, tell: Callable[[messages.ToParent], None], start: _StartByParent) -> None:
         self._tell = tell
         self._start = start
         self.sends_statements = False
-        """They make ticks large. Only a search needs them, to leave out the first seconds of a step."""
+        """Whether progress messages include per-statement counts. These are large, and only a capacity search needs
+        them, to exclude the first seconds of a step."""
         self._exact: messages.ExactWindow | None = None
         self._offset_ns = self._late_ns = 0
 
     async def run_phase(self, order: PhaseOrder) -> Summary:
-        """Run a measured phase. Then send what came after its last full second."""
+        """Run a measured phase, then send the measurements of its final, partial second."""
         plan = order.plan
         sinks = replace(order.sinks, windows=(*order.sinks.windows, self), keeps_time_line=True)
         summary = await run_here(replace(order, sinks=sinks))

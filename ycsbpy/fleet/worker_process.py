@@ -1,7 +1,7 @@
-"""The processes of ``--workers N``, which ``local`` starts.
+"""The entry point of the worker processes of ``--workers N``.
 
-Only the first worker is a new interpreter. It imports what all need, and forks the others before it has a thread, a
-connection or any code of the user's. So the imports cost their time and memory once.
+Only the first worker is a new interpreter. It imports the shared modules, and forks the other workers before it has any
+thread, connection or user code. The imports therefore cost time and memory only once.
 """
 
 from __future__ import annotations
@@ -27,16 +27,16 @@ if TYPE_CHECKING:
 __all__ = ["NUMBER", "main"]
 
 NUMBER = struct.Struct("!Q")
-"""A worker first sends its process id. Each message in either direction follows its length."""
+"""The encoding of each message's length prefix, and of the process id that a worker sends first."""
 _TERM_S = 1.0
 
 
 def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
-    """Import the modules, and become one worker for each of the inherited sockets."""
+    """Preload the modules, then run one worker process for each inherited socket."""
     for number in (signal.SIGINT, signal.SIGHUP):  # a terminal sends them to all, and the parent handles them
         signal.signal(number, signal.SIG_IGN)
     for module in modules:
-        with suppress(ImportError):  # the job reports what it lacks
+        with suppress(ImportError):  # the job reports missing modules later
             import_module(module)
     gc.freeze()  # a collection would copy the shared pages
     gc.enable()
@@ -50,7 +50,7 @@ def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
 
 
 def _fork(sockets: Sequence[int]) -> tuple[int, list[int]]:
-    """Make a process for each further socket. In each process, return its own socket and its children."""
+    """Fork a process for each socket after the first. Return the calling process's socket and child pids."""
     children = []
     for place, other in enumerate(sockets[1:], 1):
         child = os.fork()
@@ -64,7 +64,7 @@ def _fork(sockets: Sequence[int]) -> tuple[int, list[int]]:
 
 
 def _serve(parent: socket.socket) -> None:
-    """Do one job. Then wait until the parent has read all messages, and closes the socket."""
+    """Run one job, then wait until the parent has read all messages and closed the socket."""
 
     def send(data: bytes) -> None:
         with suppress(OSError):  # the listener ends this process
@@ -90,8 +90,10 @@ def _serve(parent: socket.socket) -> None:
 
 
 def _listen(parent: socket.socket, loop: asyncio.AbstractEventLoop, worker: Worker, is_done: threading.Event) -> None:
-    """Pass on the parent's messages. If the parent is killed, end this process as abruptly. That needs a thread,
-    because the user's code may block the event loop."""
+    """Forward the parent's messages to the worker, and exit immediately if the parent is killed.
+
+    Runs in a separate thread, because user code may block the event loop.
+    """
     with suppress(OSError, struct.error), parent.makefile("rb") as stream:
         while True:
             (length,) = NUMBER.unpack(stream.read(NUMBER.size))
@@ -103,7 +105,10 @@ def _listen(parent: socket.socket, loop: asyncio.AbstractEventLoop, worker: Work
 
 
 def _end_unless_stopped(worker: Worker) -> None:
-    """Handle SIGTERM. If the parent has got it too, as from ``timeout``, the parent stops all workers and reports."""
+    """Handle SIGTERM by exiting after a grace period, unless the parent requests a stop first.
+
+    If the parent also got the signal, for example from ``timeout``, it stops all workers and writes the report.
+    """
 
     def end() -> None:
         if not worker.stop.reason:

@@ -37,8 +37,11 @@ _MAIN = "__main__:"
 
 
 def on_workers(where: str | None) -> Perform:
-    """Return a function like ``perform_async`` that uses workers: a number of local processes, ``auto``, or those of
-    the Dask scheduler at an address like ``tcp://10.0.0.1:8786``. With ``None``, a scenario's property decides."""
+    """Return a function that runs a job on workers, with the interface of ``perform_async``.
+
+    ``where`` is a number of local processes, ``auto``, or a Dask scheduler's address like ``tcp://10.0.0.1:8786``. With
+    ``None``, the scenario's ``workers`` property applies.
+    """
 
     async def perform(job: Job, *, say: Say = lambda _: None, **options: Any) -> Document:
         workers = workers_for(job, where)
@@ -61,7 +64,8 @@ def on_workers(where: str | None) -> Perform:
 
 
 def workers_for(job: Job, where: str | None) -> _Workers:
-    """The workers that ``where`` names. Raises ``UsageError`` if they cannot do the job."""
+    """Parse the ``--workers`` value and return a launcher. Raises ``UsageError`` if the job cannot run on those
+    workers."""
     workers = _Workers((workers_of(job.config) or "1") if where is None else where)
     where = workers.where
     if where != AUTO and not workers.are_remote:
@@ -77,7 +81,7 @@ def workers_for(job: Job, where: str | None) -> _Workers:
 
 
 async def check_scheduler(where: str | None) -> None:
-    """If ``where`` is the address of a scheduler, raise what a job on its workers would."""
+    """If ``where`` is a Dask scheduler's address, raise an error unless its workers are usable."""
     if where is not None and _Workers(where).are_remote:
         from ycsbpy.fleet.dask_workers import dask_workers
 
@@ -87,11 +91,11 @@ async def check_scheduler(where: str | None) -> None:
 
 @dataclass(slots=True)
 class _Workers:
-    """The ``Workers`` of ``jobs.on_workers``."""
+    """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``Workers``."""
 
     where: str
     said: set[str] = field(default_factory=set)
-    """The lines that the user has seen. All workers would repeat them."""
+    """The status lines already shown, so that the workers' duplicates can be suppressed."""
     crew: Crew | None = None
 
     @property
@@ -134,9 +138,9 @@ class _Workers:
             running.say(line)
 
     def _with_work(self, running: RunningJob, count: int) -> int:
-        """How many of these workers get a client and an operation."""
+        """Limit the worker count so that each worker gets at least one client and one operation."""
         job = running.job
-        if job.search is not None:  # it has as many clients as it needs
+        if job.search is not None:  # a capacity search chooses its own client count
             return count
         limits = {"operation": phase_plans(job, load_first=False)[-1].operations or count}
         if job.config.was_set("threadcount"):
@@ -148,7 +152,7 @@ class _Workers:
 
 
 def _automatic_count(running: RunningJob, database: Database) -> int:
-    """The processes of ``--workers auto``."""
+    """Choose the number of processes for ``--workers auto``."""
     job = running.job
     if obstacle_to_workers(job) is not None or (count := _helpful_count(job, database)) == 1:
         return 1
@@ -173,7 +177,7 @@ def _helpful_count(job: Job, database: Database) -> int:
 
 
 def _for_processes(job: Job, count: int, where: str) -> Job:
-    """The job with a client for each process, and without a property ``workers`` that the flag has overridden."""
+    """Return the job with at least one client per process, and with its ``workers`` property matching the flag."""
     config, clients = job.config, max(count, job.settings.threadcount)
     if clients > job.settings.threadcount:
         config = config.with_value("threadcount", str(clients), "--workers")
@@ -183,7 +187,8 @@ def _for_processes(job: Job, count: int, where: str) -> Job:
 
 
 def _config_for_workers(job: Job) -> Config:
-    """The properties of all shards. The parent drops the table, writes the files, and judges the objectives."""
+    """Return the configuration to send to workers. It omits the parent's tasks: dropping the table, output files and
+    SLOs."""
     config = job.config.with_value("seed", str(job.seed), "--workers")
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
@@ -191,7 +196,7 @@ def _config_for_workers(job: Job) -> Config:
 
 
 def _pack_job(job: Job) -> bytes:
-    """Raises ``UsageError`` if the workload has something that exists only in this process."""
+    """Pickle a job for the workers. Raises ``UsageError`` if the workload cannot be pickled."""
     from ycsbpy.fleet.messages import JobFacts, pack_with_code
 
     config, main = _config_for_workers(job), vars(sys.modules["__main__"])
@@ -203,13 +208,13 @@ def _pack_job(job: Job) -> bytes:
         return pack_with_code(
             JobFacts(job.command, job.database, config, workload, classes, job.existing_data, job.left_out, is_search)
         )
-    except Exception as error:  # objects raise what they like
+    except Exception as error:  # pickling a user's object can raise anything
         advice = "name it as workload=MODULE:CLASS" if job.has_own_workload else "pass the scenario's file instead"
         raise UsageError(f"workers: the workload cannot be sent to them ({error}); {advice}") from error
 
 
 async def _load_first(job: Job, running: RunningJob) -> None:
-    """Fill a cluster that was started for this run. Its workers cannot know that it is new."""
+    """Load the records into a cluster that was started for this run. Workers cannot detect that the cluster is new."""
     if not job.workload.operation_names(Phase.LOAD):
         return
     running.say("loading the records first, unmeasured")

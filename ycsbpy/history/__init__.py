@@ -1,1 +1,1 @@
-"""Records every call of a run with its answer, and checks whether the answers are linearizable."""
+"""Records every read and write of a run with its result, and checks the history for linearizability."""

@@ -1,9 +1,8 @@
-"""The calls of a history, and the file that holds them: one JSON object per line.
+"""Reads and writes history files, which have one JSON object per line for each database call.
 
-A call reads or replaces a whole record. ``value`` identifies the content of the record by a short hash; ``null`` means
-that there is no record. Times are in nanoseconds of one monotonic clock. The last line says that the history is
-complete. A call is written when it ends, so the file of a killed run can have a read without the write that it
-has seen.
+A call reads or replaces a whole record. ``value`` is a short hash of the record's content; ``null`` means that there is
+no record. Times are in nanoseconds of one monotonic clock. The last line marks the history as complete. A call is
+written when it ends, so the file of a killed run can contain a read without the write that it observed.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ _END = '{"kind": "end"}\n'
 _FORMAT = Format("history")
 _KINDS = {"read": False, "write": True}
 _OUTCOMES = {outcome.name.lower(): outcome for outcome in Outcome}
-_BYTES_PER_CALL = 1000  # in memory during the check, with room to spare
+_BYTES_PER_CALL = 1000  # a generous estimate of the memory used during the check
 
 
 class Call(NamedTuple):
@@ -53,7 +52,7 @@ class Call(NamedTuple):
 
 
 def value_of(row: Row | None) -> str | None:
-    """Identify the content of a record: 64 bits of a hash over all fields."""
+    """Return a 64-bit hash of all fields of a record, or ``None`` if there is no record."""
     if row is None:
         return None
     digest = blake2b(digest_size=8)
@@ -73,13 +72,16 @@ def write_call(
 
 
 def write_end(file: TextIO) -> None:
-    """End a complete history."""
+    """Write the final line, which marks a history file as complete."""
     file.write(_END)
 
 
 def read_history(path: Path) -> tuple[list[Call], bool]:
-    """Read the calls that say something about the data; failed reads do not. Return them, and whether the history is
-    complete. If not, reads whose write is missing are left out. Raises ``UsageError`` if the file is not a history."""
+    """Read a history file, and return its calls and whether it is complete.
+
+    Failed reads are skipped. In an incomplete history, so are reads whose write is missing. Raises ``UsageError`` if
+    the file is not a history.
+    """
     with closing(numbered_lines(path, MIB)) as lines:
         return _calls_in(lines, file_name(path))
 

@@ -29,7 +29,7 @@ __all__ = ["Violation", "find_violations"]
 
 
 class Violation(NamedTuple):
-    """Answers about one record that no order explains. ``calls`` is the smallest part of the history that shows it."""
+    """A linearizability violation on one record. ``calls`` is the smallest part of the history that shows it."""
 
     key: str
     reason: str
@@ -37,7 +37,8 @@ class Violation(NamedTuple):
 
 
 def find_violations(history: Iterable[Call]) -> tuple[list[Violation], int, int]:
-    """Check all records. Return one violation for each record that has any, and the number of calls and of records.
+    """Check a history for linearizability. Return the violations (at most one per record), the call count and the
+    record count.
 
     Raises ``UsageError`` if a value was written twice.
     """
@@ -51,7 +52,7 @@ def find_violations(history: Iterable[Call]) -> tuple[list[Violation], int, int]
 
 
 class _Group(NamedTuple):
-    """A write and its reads, by the two calls that limit when the record had the value."""
+    """A write and the reads that observed it, represented by the call that ends first and the call that begins last."""
 
     write: Call
     ends_first: Call
@@ -113,10 +114,10 @@ def _check_record(key: str, calls: list[Call]) -> Violation | None:
 
 
 def _check_groups(key: str, groups: list[_Group]) -> Violation | None:
-    """Rules 2 and 3: go through the groups by time, and remember the required value that lasts longest so far."""
+    """Check that the time spans of a record's values do not conflict (rules 2 and 3 in the module docstring)."""
     required = sorted((group for group in groups if group.is_required), key=lambda group: group.first_end)
     for earlier, later in pairwise(required):
-        if later.first_end < earlier.last_begin:  # neighbours are enough: without this, the times do not overlap
+        if later.first_end < earlier.last_begin:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
             return Violation(key, reason, earlier.with_others(later))
     moments = sorted((group for group in groups if not group.is_required), key=lambda group: group.last_begin)

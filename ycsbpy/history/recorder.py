@@ -1,4 +1,4 @@
-"""Records a history while a phase runs: a driver that passes each call on and writes it down."""
+"""Records a history for the linearizability check, by wrapping the driver and logging each call."""
 
 from __future__ import annotations
 
@@ -26,12 +26,15 @@ __all__ = ["HistoryFile", "check_history_settings", "check_recordable"]
 _NEEDED = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
 _WITHOUT = ("scanproportion", "deleteproportion")
 _SHORTEST = 8
-"""Bytes of random values that two writes will not have in common."""
+"""The minimum length in bytes at which random values can be assumed to be unique."""
 
 
 def check_history_settings(config: Config) -> Config:
-    """Return the configuration for a run whose history is recorded. Raises ``PropertyError`` for what cannot be
-    recorded: the check needs whole records with unique values."""
+    """Return the configuration adjusted for ``--history``.
+
+    Raises ``PropertyError`` for incompatible settings: the linearizability check needs whole records with unique
+    values.
+    """
     for name, needed in _NEEDED.items():
         if config.was_set(name) and shown(config.value(name) or "") != needed:
             raise config.error(name, f"--history needs {name}={needed}")
@@ -90,8 +93,11 @@ class HistoryFile:
 
 
 class _RecordingDriver(Driver):
-    """Writes replace whole records, so that each record is one register. An update is therefore sent as an insert, and
-    a read-modify-write is recorded as a read and a write."""
+    """A driver wrapper that logs each call to a history file.
+
+    Writes replace whole records, so that each record is one register. An update is therefore sent as an insert, and a
+    read-modify-write is recorded as a read and a write.
+    """
 
     name: ClassVar[str] = "history"
 

@@ -40,7 +40,7 @@ KEEP = b"k"
 
 
 def python_environment() -> dict[str, str]:
-    """The environment for a child that runs this Python with this copy of ycsbpy."""
+    """Return the environment for a Python child process that imports this copy of ycsbpy."""
     environment = dict(os.environ)
     root = str(Path(__file__).resolve().parents[2])
     environment["PYTHONPATH"] = os.pathsep.join(filter(None, [root, environment.get("PYTHONPATH", "")]))
@@ -51,7 +51,7 @@ def python_environment() -> dict[str, str]:
 
 
 def log_tail(path: Path, lines: int = LOG_TAIL_LINES) -> str:
-    """The last lines of a log file; empty if there is none."""
+    """Return the last lines of a log file, or an empty string if it cannot be read."""
     try:
         data = path.read_bytes()[-65536:]
     except OSError:
@@ -132,8 +132,10 @@ class ProcessSupervisor:
         return child
 
     def watch(self, pid: int, *, session: bool = False) -> None:
-        """Let the reaper also kill this process if the owner is killed; with ``session``, at once and with the session
-        that it leads."""
+        """Register a process for the reaper to kill if the owner dies.
+
+        With ``session``, the process and the session that it leads are killed without a grace period.
+        """
         self._tell(_watched(pid, stop_signal=signal.SIGKILL, group=True) if session else _watched(pid))
 
     def ended(self, child: Child) -> None:
@@ -179,7 +181,7 @@ class ProcessSupervisor:
             self._write(message)
 
     def _write(self, message: dict[str, Any]) -> None:
-        """Like ``_tell``, for callers that hold the lock."""
+        """Send a message to the reaper process, starting it if necessary. The caller must hold the lock."""
         if self._reaper is None:
             if "done" in message or self._closed:
                 return
@@ -204,7 +206,7 @@ class ProcessSupervisor:
 
 
 def _watched(pid: int, *, stop_signal: int = 0, group: bool = False) -> dict[str, Any]:
-    """The message that lets the reaper kill this process if the owner is killed."""
+    """Build the message that registers a process with the reaper, which kills it if the owner dies."""
     return {"child": pid, "start": reaper.start_time(pid), "signal": stop_signal, "group": group}
 
 
@@ -265,7 +267,6 @@ class Child:
 
     @property
     def pid(self) -> int:
-        """The process's id."""
         return self._process.pid
 
     @property
@@ -288,7 +289,7 @@ class Child:
                     raise of_exit_code(line.get("exit_code"), f"{self.name}: {line['error']}")
                 if "ready" in line:
                     ready: dict[str, Any] = line["ready"]
-                    self._received = text + b"\n"  # a later call returns the same answer
+                    self._received = text + b"\n"  # a later call returns the same data
                     return ready
                 if on_message is not None:
                     on_message(line["message"])

@@ -59,7 +59,7 @@ def _copies(process: int, pid: int) -> list[int]:
 
 
 def _cut(descriptor: int) -> bool:
-    """Shut down a connection and close its descriptor. Return False if it is something else."""
+    """Shut down a TCP connection and close its descriptor. Return False if the descriptor is not a TCP connection."""
     try:
         connection = socket.socket(fileno=descriptor)
     except OSError:

@@ -10,18 +10,18 @@ __all__ = ["cpu_quota", "machine_ticks", "usable_cores", "usable_cpus"]
 
 
 def usable_cpus() -> int:
-    """The CPUs that this process may run on. Where the system does not tell (macOS), all CPUs of the machine."""
+    """Return the number of CPUs in this process's affinity mask, or of all CPUs where there is no mask (macOS)."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def usable_cores() -> int:
-    """The CPUs that this process and its children can keep busy, also within the quota of a container."""
+    """Return the number of CPUs that this process and its children can keep busy, given a container's CPU quota."""
     quota = cpu_quota()
     return usable_cpus() if quota is None else max(1, min(usable_cpus(), int(quota + 0.5)))
 
 
 def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), own: Path = Path("/proc/self/cgroup")) -> float | None:
-    """How many CPUs' time the control group of this process and those above it allow; ``None`` without a limit."""
+    """Return the tightest CPU quota of this process's cgroup and its ancestors, in CPUs; ``None`` without a limit."""
     try:
         lines = own.read_text(errors="replace").splitlines()
     except OSError:
@@ -42,7 +42,7 @@ def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), own: Path = Path("/proc/se
 
 
 def machine_ticks() -> dict[str, float]:
-    """The time of all cores of this machine, and how much of it they were busy. A server knows only its own part."""
+    """Return the total and busy CPU ticks of the whole machine. A database server reports only its own CPU time."""
     try:
         with Path("/proc/stat").open("rb") as file:
             ticks = [*map(float, file.readline().split()[1:9])]

@@ -14,7 +14,7 @@ __all__ = ["make_writable"]
 
 
 _NEEDED = 64 * 1024
-"""Bytes of free space that are checked for. Logs and state files soon need more than this."""
+"""The free space that a folder must have. Logs and state files soon need more than this."""
 
 
 def make_writable(folder: Path) -> None:

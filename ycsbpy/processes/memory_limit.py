@@ -1,4 +1,4 @@
-"""How much memory this process may use, so that work that cannot fit is refused, or ended in time."""
+"""Finds the memory limit of this process, so that an oversized job is rejected or stopped before memory runs out."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 __all__ = ["COPIES_IN_FLIGHT", "Growth", "lack_of_memory", "memory_errors_in_one_line", "memory_limit", "room_left"]
 
 COPIES_IN_FLIGHT = 4
-"""A record that is being written is in memory as its values, as a row, as a message, and in a connection's buffer."""
+"""The copies in memory of a record being written: its values, the row, the message, and the connection's buffer."""
 
 _CONTAINER_LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 _RESERVE = 256 * 2**20
-"""For threads, the operations in flight and the report. Where the last bytes are gone, libraries crash."""
+"""Memory kept free for threads, operations in flight and the report. Libraries crash when memory is exhausted."""
 _LOOK_EACH = 8 * 2**20
 
 
 def memory_limit() -> int:
-    """The least of the machine's memory, the container's limit and ``ulimit``, in bytes."""
+    """Return the smallest of physical memory, the container's limit and ``ulimit``, in bytes."""
     limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
     limits += [resource.getrlimit(kind)[0] for kind in (resource.RLIMIT_AS, resource.RLIMIT_DATA)]
     for file in _CONTAINER_LIMITS:
@@ -36,7 +36,7 @@ def memory_limit() -> int:
 
 
 def room_left() -> int:
-    """The bytes that this process can still fill, without a reserve for its end."""
+    """Return how many more bytes this process can allocate, minus a reserve for a clean shutdown."""
     limit = memory_limit()
     try:
         sizes = [int(pages) * os.sysconf("SC_PAGE_SIZE") for pages in Path("/proc/self/statm").read_bytes().split()]
@@ -53,25 +53,25 @@ def room_left() -> int:
 
 
 def _available() -> Iterator[int]:
-    """What other processes leave, with the swap space, if the system says it."""
+    """Yield the system's available memory plus free swap, or nothing if ``/proc/meminfo`` is unavailable."""
     with suppress(OSError, KeyError, ValueError):
         sizes = {line.split()[0]: line.split()[1] for line in Path("/proc/meminfo").read_text("ascii").splitlines()}
         yield (int(sizes["MemAvailable:"]) + int(sizes["SwapFree:"])) * 1024
 
 
 class _Full(BaseException):
-    """No ``Exception``, because it must end the whole job: one of those would only be counted for its operation."""
+    """Aborts the job when memory is nearly exhausted. An ``Exception`` subclass would only fail one operation."""
 
 
 class Growth:
-    """Ends a job while there is still memory left for that."""
+    """Tracks a growing data structure, and aborts the job while enough memory remains for a clean shutdown."""
 
     def __init__(self, what: str) -> None:
         self._what = what
         self._unchecked = 0
 
     def add(self, size: int) -> None:
-        """About so many more bytes may be kept."""
+        """Account for about ``size`` more bytes, and periodically check the free memory."""
         self._unchecked += size
         if self._unchecked >= _LOOK_EACH:
             self._unchecked = 0
@@ -81,8 +81,8 @@ class Growth:
 
 @contextmanager
 def memory_errors_in_one_line() -> Iterator[None]:
-    """Raise ``RunError`` instead of ``MemoryError``, and if a ``Growth`` has reached the limit."""
-    limit = f"the limit here is {memory_limit() / 2**30:,.1f} GiB"  # later, there may be no room to find out
+    """Convert ``MemoryError`` and ``_Full`` into a one-line ``RunError``."""
+    limit = f"the limit here is {memory_limit() / 2**30:,.1f} GiB"  # computed now, while memory is available
     try:
         yield
     except (_Full, MemoryError, BaseExceptionGroup) as error:  # a scenario's TaskGroup wraps them
@@ -98,7 +98,7 @@ def memory_errors_in_one_line() -> Iterator[None]:
 
 
 def lack_of_memory(what: str, size: int) -> str:
-    """A sentence about ``what`` if it needs more bytes than there are; else an empty string."""
+    """Return an error message if ``size`` bytes exceed the memory limit, or else an empty string."""
     if size <= (limit := memory_limit()):
         return ""
     return f"{what} would need about {size / 2**30:,.1f} GiB of memory, but the limit here is {limit / 2**30:,.1f} GiB"

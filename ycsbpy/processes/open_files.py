@@ -8,11 +8,11 @@ import resource
 __all__ = ["raise_file_limit"]
 
 _MANY = 10_240
-"""What macOS permits at most, if the hard limit is infinite."""
+"""The highest open-file limit that macOS accepts when the hard limit is infinite."""
 
 
 def raise_file_limit(most: int | None = None) -> None:
-    """Let this process, and children that it starts later, open as many files as the system permits, or ``most``."""
+    """Raise the open-file limit to the system's maximum, capped at ``most``. Later child processes inherit it."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     limit = hard
     if most is not None and (hard == resource.RLIM_INFINITY or hard > most):

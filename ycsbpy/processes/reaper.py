@@ -49,7 +49,7 @@ POLL_S = 0.02
 
 
 def start_time(pid: int) -> str:
-    """A process's start time in the system's own format; empty if the process does not exist or is a zombie."""
+    """Return a process's start time in the system's format; empty if the process does not exist or is a zombie."""
     try:
         fields = (PROC / str(pid) / "stat").read_bytes().rpartition(b")")[2].split()
     except FileNotFoundError:
@@ -63,12 +63,12 @@ def start_time(pid: int) -> str:
 
 
 def _ps(*arguments: str) -> str:
-    """The output of ps(1), for systems without ``/proc``."""
+    """Run ps(1) and return its output. Used on systems without ``/proc``."""
     return subprocess.run(["ps", *arguments], capture_output=True, text=True, check=False).stdout.strip()
 
 
 def session(leader: int) -> list[tuple[int, str]]:
-    """The processes of a session with their start times.
+    """Return the pid and start time of each process in a session.
 
     Call this only while a process of the session is alive. After that, the id may belong to another session.
     """
@@ -87,7 +87,7 @@ def session(leader: int) -> list[tuple[int, str]]:
 
 
 def marked(mark: str) -> list[tuple[int, str]]:
-    """The processes with this mark in their environment, with their start times; empty without ``/proc``."""
+    """Return the pid and start time of each process whose environment has the marker; empty without ``/proc``."""
     processes = []
     wanted = f"{MARK}={mark}".encode()
     for entry in PROC.glob("[0-9]*/environ"):
@@ -127,9 +127,9 @@ def end(pid: int, start: str, number: int = signal.SIGKILL, *, group: bool = Fal
 
 
 def end_marked(mark: str, wait_s: float = GRACE_S, *, expected: bool = False) -> None:
-    """Kill the processes with this mark, and those that they start meanwhile. Returns when there are none.
+    """Kill all processes whose environment has the marker, including any that they start meanwhile.
 
-    If one is ``expected``, wait for it: a process that is just being started does not have its environment yet.
+    With ``expected``, wait for a process to appear: one that is just starting does not have its environment yet.
     """
     deadline = time.monotonic() + wait_s
     while (found := marked(mark)) or expected:
@@ -156,7 +156,7 @@ def remove(path: str, identity: list[int]) -> None:
 
 
 class Reaper:
-    """The processes to kill and the folders to remove."""
+    """Tracks the processes to kill and the folders to remove when their owner dies."""
 
     def __init__(self, mark: str = "") -> None:
         self.mark = mark
@@ -167,7 +167,7 @@ class Reaper:
         self.done = False
 
     def take(self, line: bytes) -> None:
-        """Process one line from the owner. Invalid lines are ignored."""
+        """Handle one JSON message from the owner process. Invalid lines are ignored."""
         try:
             message: Any = json.loads(line)
         except ValueError:
@@ -217,7 +217,7 @@ class Reaper:
 
 
 def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
-    """Process lines until the owner is done or has ended, including those that it wrote before it ended."""
+    """Handle the owner process's messages until it is done or has exited, including messages still in the pipe."""
     watched = [sys.stdin.fileno()]
     if hasattr(os, "pidfd_open"):
         with contextlib.suppress(OSError):
@@ -237,7 +237,7 @@ def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
 
 
 def main() -> int:
-    """Wait for the end of the owner, then clean up."""
+    """Wait until the owner process exits, then clean up after it."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--owner", type=int, required=True)
     parser.add_argument("--owner-start", required=True)
