@@ -1,1 +1,1 @@
-"""etcd, on grpcio."""
+"""The etcd driver, built on grpcio."""

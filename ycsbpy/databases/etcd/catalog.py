@@ -1,4 +1,7 @@
-"""Tables in etcd are the keys that begin with ``TABLE:``. A note has the key ``ycsbpy.tables:TABLE:NAME``."""
+"""Manages tables and their metadata in etcd.
+
+A table consists of the keys that begin with ``TABLE:``. A metadata entry has the key ``ycsbpy.tables:TABLE:NAME``.
+"""
 
 from __future__ import annotations
 
@@ -24,9 +27,10 @@ __all__ = ["MOST_BYTES", "MOST_REQUESTS", "EtcdCatalog", "in_parts"]
 Request = TypeVar("Request", bound="Message")
 
 MOST_REQUESTS = 127
-"""In one transaction. By default etcd allows 128, and a nested transaction counts its own request too."""
+"""The maximum number of requests in one transaction. By default etcd allows 128, and a nested transaction counts its
+own request too."""
 MOST_BYTES = 1_400_000
-"""Of one transaction. By default, etcd refuses requests above 1.5 MiB."""
+"""The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""
 _PAGE = 5000
 _SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
 
@@ -39,7 +43,7 @@ class EtcdCatalog(Catalog):
     async def notes(self, table: str) -> dict[str, str]:
         prefix = notes_prefix(table)
         answer = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
-        if answer is None:  # the checks of a job say so
+        if answer is None:  # `check_intent` warns about the missing permission
             return {}
         return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in answer.kvs}
 
@@ -83,7 +87,7 @@ class EtcdCatalog(Catalog):
 
 
 def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
-    """Divide a batch that one transaction cannot hold."""
+    """Split a batch into parts that each fit in one transaction."""
     part: list[Request] = []
     size = 0
     for request in requests:
@@ -97,7 +101,7 @@ def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
 
 
 def _end(prefix: bytes) -> bytes:
-    """The key behind all that begin with a prefix, which ends with a colon."""
+    """Return the exclusive end of the key range for ``prefix``, which must end with a colon."""
     return prefix[:-1] + b";"
 
 

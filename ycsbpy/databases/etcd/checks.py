@@ -1,4 +1,4 @@
-"""Refuses what etcd or the user's rights do not allow, before the first write."""
+"""Checks the etcd server and the user's permissions before a job's first write."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def notes_prefix(table: str) -> bytes:
 
 
 async def ask_if_allowed(ask: Ask, request: object) -> Any:
-    """The answer, or ``None`` if the user lacks the right."""
+    """Send a request and return the response, or ``None`` if permission is denied."""
     try:
         return await ask(request)
     except ClusterError as error:
@@ -39,7 +39,7 @@ async def ask_if_allowed(ask: Ask, request: object) -> Any:
 
 
 async def check_intent(ask: Ask, intent: Intent) -> None:
-    """Refuse a job that would harm a PD, or for which the user lacks a right. Raises ``UsageError``."""
+    """Raise ``UsageError`` if the job would write to a TiKV cluster's PD, or the user lacks a permission."""
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
     if intent.writes:
@@ -56,8 +56,10 @@ async def check_intent(ask: Ask, intent: Intent) -> None:
 
 
 async def check_not_pd(ask: Ask, *, force: bool) -> None:
-    """Refuse the PD of a TiKV cluster. PD contains an etcd, and has the same default port. A load could fill it, which
-    stops its TiKV cluster."""
+    """Raise ``UsageError`` if the server is the PD of a TiKV cluster, unless ``force`` is set.
+
+    PD embeds etcd and has the same default port. A load could fill PD's storage, which stops the TiKV cluster.
+    """
     answer = await ask_if_allowed(ask, RangeRequest(key=_KEY_OF_PD, keys_only=True))
     if answer is not None and answer.kvs and not force:
         raise UsageError(
@@ -66,11 +68,14 @@ async def check_not_pd(ask: Ask, *, force: bool) -> None:
 
 
 async def check_writable(ask: Ask, table: str, key: bytes) -> None:
-    """Refuse a user who may not write a key. Nothing is written. etcd checks the rights for both branches of a
-    transaction. One without a condition never takes ``failure``."""
+    """Raise an error if the user may not write ``key``.
+
+    Nothing is written: etcd checks the permissions for both branches of a transaction, but a transaction without a
+    condition never runs its ``failure`` branch.
+    """
     try:
         answer = await ask_if_allowed(ask, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
-    except ClusterError:  # a full etcd can still delete; otherwise the operations say what is wrong
+    except ClusterError:  # a full etcd can still delete; other errors will show in the operations
         return
     if answer is None:
         raise _missing_right_error("readwrite", table)

@@ -1,4 +1,4 @@
-"""The counters of etcd, from ``/metrics`` at the addresses for clients."""
+"""Reads etcd's counters from ``/metrics`` on each member's client address."""
 
 from __future__ import annotations
 
@@ -44,10 +44,11 @@ _MOST_BYTES = 16 << 20
 _VERSION = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _LOG_BYTES = "etcd_disk_wal_write_bytes_total"
 _FIRST_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
-"""Also with ``--unsafe-no-fsync``, a member syncs so often when it creates its log, and once for each new segment."""
+"""Even with ``--unsafe-no-fsync``, a member syncs twice when it creates its WAL, and once for each new segment."""
 _FEW_WRITES = 4
 _ANSWERS_DURING_SYNC = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
-"""Before 3.4.21 and 3.5.5, the only member of a cluster answers a write while it syncs it (etcd's issue 14370)."""
+"""Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has
+finished (etcd issue 14370)."""
 
 
 async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Awaitable[Any]]) -> Reading:
@@ -77,8 +78,10 @@ async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Aw
 
 
 def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
-    """Say when etcd acknowledges a write. ``voters`` has the metrics of each member that votes; they are empty if they
-    were not read."""
+    """Determine how durable a write is when etcd acknowledges it.
+
+    ``voters`` has the metrics of each voting member, or an empty mapping for a member that was not read.
+    """
     if not voters:
         return Setup()
     setup = Setup(syncs=None, copies=len(voters) // 2 + 1, replicas=len(voters))
@@ -92,19 +95,19 @@ def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
 
 
 def _syncs(metrics: Mapping[str, str]) -> bool | None:
-    """Whether a member syncs its writes. etcd does not tell its flags, but its counters show it."""
+    """Infer from a member's counters whether it syncs writes to disk. etcd does not report its flags."""
     count = translated(_COUNTERS, metrics).get("syncs")
     if count is None or _LOG_BYTES not in metrics:
         return None
     log_bytes = float(metrics[_LOG_BYTES])
-    new_segments = math.ceil(log_bytes / _SEGMENT_BYTES)  # a log that was nearly full at the start soon needs one
+    new_segments = math.ceil(log_bytes / _SEGMENT_BYTES)  # rounded up: the WAL may have started nearly full
     if count > _FIRST_SYNCS + new_segments:
         return True
     return False if float(metrics.get("Put", 0)) > _FEW_WRITES else None
 
 
 def _metrics(member: EtcdConnector) -> dict[str, str] | str:
-    """The metrics, or why there are none. No proxy is used, and no redirection is followed."""
+    """Fetch a member's metrics, or return the reason for the failure. Proxies and redirects are ignored."""
     connection = HTTPConnection(member.host, member.port, timeout=_ANSWER_S)
     if member.tls is not None:
         connection = HTTPSConnection(member.host, member.port, timeout=_ANSWER_S, context=member.tls)

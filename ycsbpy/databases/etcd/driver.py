@@ -1,7 +1,7 @@
-"""The driver ``etcd``. A record has the key ``TABLE:KEY``, and is a JSON object. A batch is one transaction.
+"""The ``etcd`` driver. A record is a JSON object under the key ``TABLE:KEY``. A batch is one transaction.
 
-An update reads its record and writes it back, which is one Raft proposal. If two updates meet, the later write wins. A
-record that is deleted in between stays deleted.
+An update reads the record and writes it back, which takes one Raft proposal. Of two concurrent updates, the later write
+wins. A record that is deleted between the read and the write stays deleted.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ class EtcdDriver(Driver):
         return self._read(await self._calls.run(self.members, READS, Channel.call, request), fields)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        if count <= 0:  # etcd would take it for no limit
+        if count <= 0:  # to etcd, 0 means no limit
             return Result(Outcome.OK, rows=[])
         first, end = table_range(table, start_key)
         request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._serializable)
@@ -184,7 +184,7 @@ class EtcdDriver(Driver):
         return results
 
     async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
-        """The answer to each request, or the ``Result`` of its failure. Several requests share a transaction."""
+        """Send requests, grouped into transactions. Return a response or a failure ``Result`` for each request."""
         if len(requests) == 1:
             return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
         answers = []
@@ -202,7 +202,7 @@ class EtcdDriver(Driver):
 
 
 def _changed_record(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
-    """The value that an update writes after this answer to its read, or why it writes nothing."""
+    """Apply ``values`` to the record in a read response. Return the new JSON, or a ``Result`` if that is impossible."""
     if isinstance(read, Result):
         return read
     if not read.kvs:
@@ -211,7 +211,10 @@ def _changed_record(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
 
 
 def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
-    """For batches, in which ``ignore_lease`` would let one missing record fail all others."""
+    """Build a request that writes a key only if it exists.
+
+    Batches cannot use ``ignore_lease`` for this, because one missing record would fail the whole batch.
+    """
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 
 

@@ -1,4 +1,4 @@
-"""etcd's names."""
+"""etcd's entry in the driver registry."""
 
 from __future__ import annotations
 

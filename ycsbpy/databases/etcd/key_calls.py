@@ -1,8 +1,8 @@
-"""A scenario's calls on keys and values on etcd. A key is stored as ``TABLE:KEY``.
+"""Implements the key-value API of scenarios on etcd. A key is stored as ``TABLE:KEY``.
 
-A transaction reads at the revision of its first read. Its commit is one request, which writes only if the keys still
-have the revisions of that snapshot. An optimistic transaction compares the keys that it writes. etcd has no locks, so a
-pessimistic one compares the keys that it has read for a change: it has a conflict where TiKV would let it wait.
+A transaction reads at the revision of its first read. The commit is one request, which writes only if the compared keys
+are unchanged since that revision. An optimistic transaction compares the keys that it writes. etcd has no locks, so a
+pessimistic transaction compares the keys that it has read for update, and gets a conflict where TiKV would wait.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 __all__ = ["EtcdAccess"]
 
 _SHARED_LEASE_S = 1
-"""The puts of this time share a lease, which lasts that much longer than their time to live."""
+"""Puts with the same TTL share a lease within this interval. The lease lasts for the TTL plus this interval."""
 _NO_LIMIT = 2**62
 _COMPACTED = "etcdserver: mvcc: required revision has been compacted"
 _ADVICE = {
@@ -55,7 +55,7 @@ class _Lease(NamedTuple):
 
 
 class _ReadAnswer(NamedTuple):
-    """The answer to a read. ``stored`` has etcd's ``KeyValue`` for each key, in the order of the answer."""
+    """The response to a read. ``stored`` maps each key to etcd's ``KeyValue``, in response order."""
 
     revision: int
     stored: dict[bytes, Any]
@@ -66,14 +66,14 @@ class _ReadAnswer(NamedTuple):
 
 
 class _Table:
-    """Makes and sends the requests. The revision 0 is the newest one."""
+    """Builds and sends the etcd requests for one table. Revision 0 means the latest revision."""
 
     def __init__(self, calls: Calls, members: Members, name: str) -> None:
         self._calls, self._members = calls, members
         self.prefix, self._end = table_range(name, b"")
 
     async def call(self, if_lost: Outcome, request: object) -> Any:
-        """Send one request, and return its answer. Raises ``AccessError``."""
+        """Send one request and return the response. Raises ``AccessError``."""
         answer = await self._calls.run(self._members, if_lost, Channel.call, request)
         if not isinstance(answer, Result):
             return answer
@@ -83,7 +83,7 @@ class _Table:
         raise AccessError(answer.outcome, answer.error, f"{answer.detail}; {advice}" if advice else answer.detail)
 
     async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _ReadAnswer:
-        """All keys are read at one revision, also if that takes several requests."""
+        """Read all keys at the same revision, even if that takes several requests."""
         stored: dict[bytes, Any] = {}
         for first in range(0, len(keys), MOST_REQUESTS):
             requests = [
@@ -100,8 +100,8 @@ class _Table:
         return _ReadAnswer(revision, stored)
 
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, **options: Any) -> _ReadAnswer:
-        """``options`` are further fields of the request."""
-        if count <= 0 or (end and start >= end):  # etcd would take the count 0 for no limit
+        """Read up to ``count`` keys of a range. ``options`` are further fields of the ``RangeRequest``."""
+        if count <= 0 or (end and start >= end):  # to etcd, 0 means no limit
             return _ReadAnswer(options.get("revision", 0), {})
         request = RangeRequest(
             key=self.prefix + start,
@@ -114,13 +114,14 @@ class _Table:
         return _ReadAnswer(request.revision or answer.header.revision, self._by_key(answer.kvs))
 
     def write(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
-        """``None`` deletes the key."""
+        """Build a put request, or a delete request if ``value`` is ``None``."""
         if value is None:
             return RequestOp(delete_range=DeleteRangeRequest(key=self.prefix + key))
         return RequestOp(put=PutRequest(key=self.prefix + key, value=value, lease=lease))
 
     def unchanged(self, key: bytes, revision: int) -> Compare:
-        """The condition that a key was last written at this revision, or with 0, that it is absent."""
+        """Build the condition that ``key`` was last written at ``revision``. With revision 0, the key must be
+        absent."""
         return Compare(key=self.prefix + key, target=Compare.MOD, mod_revision=revision)
 
     def _by_key(self, pairs: Iterable[Any]) -> dict[bytes, Any]:
@@ -128,18 +129,18 @@ class _Table:
 
 
 class EtcdAccess(AutoCommit):
-    """A scenario's calls on one table in etcd. It has both transactions and the calls of raw data."""
+    """A scenario's key-value access to one etcd table. Supports both transactions and raw calls."""
 
     def __init__(self, calls: Calls, members: Members, config: Config, table: str, *, atomic: bool) -> None:
         super().__init__(calls.seconds)
         self.call_seconds = calls.seconds
-        """It replaces ``tikv.timeout`` as the time for all attempts of a transaction."""
+        """The timeout for all attempts of a transaction, used instead of ``tikv.timeout``."""
         self._table = _Table(calls, members, table)
         self._atomic = atomic
         self._is_raw = config.text("tikv.type") == "raw"
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._leases: dict[int, _Lease] = {}
-        """By their time to live."""
+        """The current shared lease for each TTL."""
 
     @property
     def _may_be_stale(self) -> bool:
@@ -188,7 +189,7 @@ class EtcdAccess(AutoCommit):
         return False, next((pair.value for pair in answer.responses[0].range.kvs), None)
 
     async def _write(self, writes: Sequence[RequestOp]) -> None:
-        """Only raw data may be written in parts."""
+        """Send writes in one transaction. In raw mode, a large batch may be split into several transactions."""
         parts = in_parts(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
@@ -198,7 +199,7 @@ class EtcdAccess(AutoCommit):
                 raise AccessError(outcome, error.result.error, error.result.detail) from None
 
     async def _lease(self, ttl: int | None) -> int:
-        """The lease for a put; 0 is none."""
+        """Return the ID of a lease for a put with this TTL, or 0 if there is no TTL."""
         if not ttl:
             return 0
         if ttl < 0:
@@ -222,7 +223,7 @@ class _Transaction(BufferedTransaction):
         """The revision of each key that was read; 0 for an absent one."""
 
     async def _in_snapshot(self, read: Callable[[int], Awaitable[_ReadAnswer]]) -> dict[bytes, bytes]:
-        """``read`` gets the revision. Other reads wait for the first one, which finds it out."""
+        """Call ``read`` with the snapshot's revision. The first read determines the revision, so other reads wait."""
         found = None
         async with self._first_read:
             if not self._revision:
@@ -244,7 +245,10 @@ class _Transaction(BufferedTransaction):
         return list((await self._in_snapshot(scan)).items())
 
     async def _commit(self) -> None:
-        """A transaction that has read nothing cannot have missed a change."""
+        """Apply the buffered writes, or raise a write conflict if a compared key has changed.
+
+        A transaction that has read nothing cannot have missed a change, so its writes are not compared.
+        """
         compared = sorted(self._locked if self._pessimistic or not self._revision else self._writes)
         if not compared and not self._writes:
             return

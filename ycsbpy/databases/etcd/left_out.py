@@ -1,4 +1,4 @@
-"""Names the members that got no calls during a phase, or during a part of it."""
+"""Reports etcd members that were unreachable during all or part of a phase."""
 
 from __future__ import annotations
 
@@ -20,8 +20,7 @@ __all__ = ["MemberWatcher"]
 
 
 class MemberWatcher(ServerWatcher):
-    """Watches etcd during a phase. Besides reading its counters, it adds a warning to the result if a member could not
-    be reached, because the other members then got its load."""
+    """Reads etcd's counters during a phase, and warns about unreachable members, whose load went to the others."""
 
     def __init__(self, members: Members, ask: Callable[[object], Awaitable[object]]) -> None:
         super().__init__(lambda: read_etcd(members.connectors, ask), lambda: ask(MemberListRequest()))

@@ -1,4 +1,4 @@
-"""One gRPC channel to each member of etcd. Calls take the members in turn, and leave out those that do not answer."""
+"""Keeps one gRPC channel to each etcd member. Requests go round-robin, and skip unreachable members."""
 
 from __future__ import annotations
 
@@ -51,23 +51,28 @@ _NOT_DONE = {
 }
 _CANNOT_SERVE = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
 _WRONG_SERVER = (*_CANNOT_SERVE, "etcdserver: request timed out")
-"""The last is how a member that has lost the others answers most calls."""
+"""Errors that call for reconnecting. A member that is cut off from its peers fails most calls with the timeout."""
 _ALSO_NOT_DONE = (*_CANNOT_SERVE, "etcdserver: too many requests", "grpc: received message larger than max")
-"""Not "database space exceeded": the write that crosses the quota is applied, and gets that error."""
+"""Error messages which prove that a write was not applied.
+
+"database space exceeded" is not among them: the write that crosses the quota gets that error, but is applied.
+"""
 OLD_TOKEN = (
     "etcdserver: invalid auth token",
     "etcdserver: revision of auth store is old",
     "auth: revision in header is old",
     "etcdserver: user name is empty",
 )
-"""The token has expired, or users, roles or the need for them have changed since the login.
-etcd has not executed the call."""
+"""Error messages that call for a new login. etcd has not executed the request.
+
+Either the token has expired, or the users, roles or authentication mode have changed since the login.
+"""
 NO_SUCH_KEY = "etcdserver: key not found"
 _NO_USERS = "etcdserver: authentication is not enabled"
 
 
 def refusal(error: Exception) -> Result | None:
-    """The result of a write that etcd has answered with an error; ``None`` if it has not answered."""
+    """Convert an error response from etcd to a write's ``Result``. Return ``None`` if etcd did not respond."""
     if not isinstance(error, grpc.aio.AioRpcError):
         return None
     return status_result(error.code(), error.details() or "")
@@ -83,7 +88,7 @@ def status_result(code: grpc.StatusCode, message: str) -> Result | None:
 
 
 class Channel:
-    """A gRPC channel to one member, with the token of its login."""
+    """A gRPC channel to one etcd member, with its authentication token."""
 
     def __init__(self, member: EtcdConnector, channel: grpc.aio.Channel) -> None:
         self.member = member
@@ -100,7 +105,7 @@ class Channel:
         return dict(self._token or ()).get("token", "")
 
     async def call(self, request: object, *, may_log_in: bool = True) -> Any:
-        """Call the method that takes this request. If etcd refuses the token, log in and call once more."""
+        """Send a request to the gRPC method for its type. If etcd rejects the token, log in and retry once."""
         token = self._token
         try:
             return await self._methods[type(request)](request, metadata=token)
@@ -115,7 +120,7 @@ class Channel:
         return await self.call(request, may_log_in=False)
 
     async def log_in(self) -> None:
-        """Like etcd's own client, go on without a token if the server has no users."""
+        """Get a new token. If authentication is disabled, continue without one, as etcd's own client does."""
         try:
             answer = await self._methods[etcdpb.AuthenticateRequest](self.member.login)
         except grpc.aio.AioRpcError as error:
@@ -127,19 +132,19 @@ class Channel:
 
 
 class EtcdConnector(Connector[Channel]):
-    """Makes the channels to one member, and remembers why that has failed."""
+    """Opens gRPC channels to one etcd member, and records the last connection error."""
 
     def __init__(
         self, host: str, port: int, tls: TlsContext | None, credentials: grpc.ChannelCredentials | None, config: Config
     ) -> None:
-        """``tls`` has the same files as ``credentials``, for the native engine."""
+        """``tls`` is for the native engine and ``credentials`` for grpcio. Both use the same certificate files."""
         self.host, self.port, self.tls = host, port, tls
         self.address = address_text(host, port)
         self.place = f"etcd at {self.address}"
         self.seconds = go_seconds(config, "etcd.dial_timeout")
         self.version = "unknown"
         self.problem = ""
-        """Why an attempt to connect has failed. It stays until a phase begins with a connection to this member."""
+        """The last connection error. Cleared when a phase begins while this member is connected."""
         self.closing: set[asyncio.Task[None]] = set()
         self.login = etcdpb.AuthenticateRequest(
             name=config.text("etcd.username"), password=config.text("etcd.password")
@@ -157,7 +162,7 @@ class EtcdConnector(Connector[Channel]):
         try:
             if self.login.name:
                 await channel.log_in()
-            with suppress(grpc.aio.AioRpcError):  # it may tell its status only to root
+            with suppress(grpc.aio.AioRpcError):  # the status may require the root user
                 self.version = (await channel.call(etcdpb.StatusRequest())).version
             await self.check_reads(channel)
         except BaseException:
@@ -173,8 +178,10 @@ class EtcdConnector(Connector[Channel]):
             raise
 
     async def check_reads(self, channel: Channel) -> None:
-        """Raise an error unless the member serves reads. A member that has lost the others, or has just come back,
-        tells its status long before it can read."""
+        """Raise an error unless the member serves reads.
+
+        A member that is cut off from its peers, or has just restarted, reports its status long before it can read.
+        """
         try:
             await channel.call(self._probe)
         except grpc.aio.AioRpcError as error:
@@ -182,7 +189,7 @@ class EtcdConnector(Connector[Channel]):
                 raise
 
     def abort(self, connection: Channel) -> None:
-        """The other calls on the channel end first, each with its own answer or time limit."""
+        """Close a channel in the background, after its pending calls have completed or timed out."""
         task = asyncio.create_task(connection.channel.close(self._grace_s))
         self.closing.add(task)
         task.add_done_callback(self.closing.discard)
@@ -204,8 +211,10 @@ class EtcdConnector(Connector[Channel]):
 
 
 class Members(Connections[Channel]):
-    """The connections to all members, which get the calls in turn. A member without a connection is tried in the
-    background, so no call waits for it while another one answers."""
+    """Distributes calls round-robin over the connections to all etcd members.
+
+    A disconnected member is reconnected in the background, so no call waits while another member is available.
+    """
 
     def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
         super().__init__(connectors[0])
@@ -221,7 +230,7 @@ class Members(Connections[Channel]):
         return [connector for connector, member in self._members.items() if member.take_idle()]
 
     async def open(self) -> None:
-        """Try all members. Raises ``ClusterError`` if none answers."""
+        """Connect to all members. Raises ``ClusterError`` if none responds."""
         answers = await asyncio.gather(*(member.take() for member in self._members.values()), return_exceptions=True)
         errors = [answer for answer in answers if isinstance(answer, BaseException)]
         if len(errors) == len(answers):
@@ -240,7 +249,10 @@ class Members(Connections[Channel]):
         return self.take_idle() or await next(self._turns).take()
 
     async def valid_token(self, connector: EtcdConnector) -> str:
-        """The token with which a member serves reads now; empty without a user. Raises ``ClusterError``."""
+        """Return an authentication token that the member currently accepts for reads.
+
+        The token is empty if no user is configured. Raises ``ClusterError``.
+        """
         member = self._members[connector]
         if (channel := member.take_idle()) is not None:
             try:

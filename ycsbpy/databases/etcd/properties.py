@@ -1,4 +1,4 @@
-"""The properties for etcd, and the connectors that follow from them."""
+"""Defines the ``etcd.*`` properties, and builds connectors from their values."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ PROPERTIES = (
 
 
 def connectors(config: Config) -> list[EtcdConnector]:
-    """A connector for each endpoint. Raises ``PropertyError``."""
+    """Create a connector for each endpoint. Raises ``PropertyError``."""
     schemes, addresses = set(), []
     for endpoint in config.items(_ENDPOINTS):
         scheme, _, address = endpoint.removesuffix("/").rpartition("://")
@@ -62,7 +62,7 @@ def connectors(config: Config) -> list[EtcdConnector]:
     tls, credentials = None, None
     if "https" in schemes:
         config = _with_authorities(config)
-        tls = tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # first: gRPC would not say what is wrong with a file
+        tls = tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # first, because gRPC's errors about files are vague
         credentials = grpc.ssl_channel_credentials(*(_content(config, name) for name in (_CA, _KEY, _CERT)))
     else:
         for name in filter(config.text, (_CA, _CERT, _KEY)):
@@ -71,8 +71,10 @@ def connectors(config: Config) -> list[EtcdConnector]:
 
 
 def _with_authorities(config: Config) -> Config:
-    """Set the file of the trusted authorities, unless the user has. Without a file, gRPC would trust authorities of its
-    own, and the engine those of the system."""
+    """Return the configuration with a default CA file, unless the user has set one.
+
+    Without a file, gRPC would trust its bundled CAs, while the native engine would trust the system's CAs.
+    """
     if config.text(_CA):
         return config
     if of_grpc := os.environ.get(_ROOTS_OF_GRPC):

@@ -1,1 +1,1 @@
-"""MongoDB, on PyMongo."""
+"""The MongoDB driver, built on PyMongo."""

@@ -1,5 +1,7 @@
-"""Cancels a command on MongoDB, and aborts its transaction, with ``killSessions``. The id of a session is a random
-UUID, so it is nobody else's on any server."""
+"""Cancels a MongoDB command and aborts its transaction with ``killSessions``.
+
+A session ID is a random UUID, so the kill cannot hit another client's session on any server.
+"""
 
 from __future__ import annotations
 
@@ -20,15 +22,18 @@ if TYPE_CHECKING:
 __all__ = ["MongoLeftover"]
 
 _PASSING = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
-"""The codes for a time limit, an interruption, and a server that a router cannot reach. Any other one is a refusal,
-because hosted services have codes of their own."""
+"""The codes of transient errors: timeouts, interruptions, and servers that a router cannot reach. Any other code counts
+as a rejection, because hosted services have their own codes."""
 _SEARCH_S = 1.0
 _LATE_S = 0.05
-"""A server that was frozen may begin our command only after it has killed the session."""
+"""The delay before verifying a kill. A server that was frozen may start the command only after the kill."""
 
 
 class MongoLeftover(Leftover):
-    """``session`` is the ``lsid`` of the commands; ``None`` if the server has no sessions."""
+    """An abandoned command or transaction that may still be running in MongoDB.
+
+    ``session`` is its ``lsid``, or ``None`` if the server does not support sessions.
+    """
 
     advice = "find them with db.currentOp(), and end them with killOp or killSessions"
 
@@ -36,7 +41,7 @@ class MongoLeftover(Leftover):
         self.place, self._client, self._session = place, client, session
 
     def __eq__(self, other: object) -> bool:
-        """A transaction is given up with its command, and again when it ends."""
+        """Compare by session, because a transaction can be abandoned twice: with its command, and when it ends."""
         return isinstance(other, MongoLeftover) and self._session == other._session
 
     def __hash__(self) -> int:
@@ -59,7 +64,7 @@ class MongoLeftover(Leftover):
         pipeline = [{"$currentOp": {"allUsers": False}}, {"$match": {"lsid.id": session["id"]}}, {"$limit": 1}]
         try:
             answer = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
-        except OperationFailure:  # a router shows this only to some users, but it has accepted the kill
+        except OperationFailure:  # a router restricts $currentOp to some users, but has accepted the kill
             return True
         return not answer["cursor"]["firstBatch"]
 

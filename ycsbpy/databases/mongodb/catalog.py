@@ -1,4 +1,4 @@
-"""Tables in MongoDB are collections. The notes about them are documents in the collection ``ycsbpy.tables``."""
+"""Manages tables in MongoDB. A table is a collection, and its metadata is in the collection ``ycsbpy.tables``."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class MongoCatalog(Catalog):
             return False
 
     async def check_access(self, table: str) -> None:
-        """Raise ``UsageError`` unless the workload can read the table. That may need no primary."""
+        """Raise ``UsageError`` unless the workload can read the table with its own read preference."""
         try:
             await self.ask(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
         except _NotAllowedError as error:
@@ -90,11 +90,11 @@ class MongoCatalog(Catalog):
         return await read_layout(self.command_if_allowed, self._databases.home_of(table).name, table)
 
     async def listed(self, table: str) -> list[Document]:
-        """The name and the type of the table; empty if there is none, or if the server does not tell."""
+        """Return the table's ``listCollections`` entry (name and type), or an empty list if it is missing or hidden."""
         return documents_of(await self.command_if_allowed(self._databases.home_of(table).name, _names_only(table)))
 
     def plan_reload(self, table: str) -> None:
-        """A load follows the drop of this table (``dropdata``), so its shards, indexes and options should stay."""
+        """Make ``drop`` preserve the table's shards, indexes and options, because a load follows (``dropdata``)."""
         self._reloaded.add(table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
@@ -125,7 +125,7 @@ class MongoCatalog(Catalog):
         return remarks
 
     async def _obstacle_to_deletes(self, table: str) -> str:
-        """Why the server does not let us delete single records; empty if it does."""
+        """Return the reason why the server rejects deleting single records, or an empty string if it allows that."""
 
         async def delete_nothing() -> str:
             try:
@@ -141,15 +141,16 @@ class MongoCatalog(Catalog):
         return await self.ask(delete_nothing)
 
     async def _empty(self, table: str, selection: Selection) -> None:
-        """Delete the records page by page. MongoDB cannot truncate, and a collection that is created again would lack
-        its chunks and zones."""
+        """Delete the records page by page. MongoDB cannot truncate, and a recreated collection would lack its chunks
+        and zones."""
         async for page in self._pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
             await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), UNMEASURED_S)
         selection.emptied_whole()
 
     async def _check_rules(self, table: str, description: Document, selection: Selection) -> None:
-        """Even an empty collection is an application's if it has rules or indexes for its documents."""
+        """Refuse to drop a collection whose options or indexes show that an application owns it, even if it is
+        empty."""
         for option in _OF_APPLICATIONS:
             if description.get("options", {}).get(option):
                 selection.refuse(f"it has the option {option}")
@@ -165,7 +166,7 @@ class MongoCatalog(Catalog):
             await selection.check_records(page, partial(self._rows, table))
 
     async def _pages(self, table: str) -> AsyncIterator[list[bytes]]:
-        """All keys that are strings, in their order."""
+        """Yield all string keys in sorted order, one page at a time."""
         collection = self._collection(table)
         after: Document = {"$gte": ""}
         while page := await self.ask(collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list):
@@ -179,7 +180,7 @@ class MongoCatalog(Catalog):
         return {document["_id"].encode(): fields_of(document) for document in documents}
 
     async def command_if_allowed(self, database: str, command: Document) -> Document:
-        """The primary's answer; empty if the user lacks a privilege, or the server the command."""
+        """Run a command on the primary. Return an empty response if the command is forbidden or unsupported."""
 
         async def ask() -> Document:
             try:
@@ -190,8 +191,10 @@ class MongoCatalog(Catalog):
         return await self.ask(ask)
 
     async def ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
-        """Do some work on a session, within a time limit. A missing privilege is a ``UsageError``, because nothing was
-        changed and repeating does not help."""
+        """Run ``work`` on a pooled session, with a timeout.
+
+        A missing privilege raises ``UsageError``, because nothing was changed and a retry cannot help.
+        """
 
         async def attempt(session: AsyncClientSession) -> T:
             can_bind = hasattr(session, "bind")  # since PyMongo 4.17; the work is cancelled by its session
@@ -207,14 +210,14 @@ class MongoCatalog(Catalog):
 
 
 def fields_of(document: Document) -> dict[str, bytes] | None:
-    """The fields of a document; ``None`` unless all are binary."""
+    """Return a document's fields without ``_id``, or ``None`` if any value is not binary."""
     values = dict(document)
     del values["_id"]
     return values if set(map(type, values.values())) <= {bytes} else None
 
 
 def _names_only(table: str) -> Document:
-    """The command that lists the name and the type of a table. It needs no privilege."""
+    """Build a ``listCollections`` command for only the table's name and type, which needs no privilege."""
     return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
 
 

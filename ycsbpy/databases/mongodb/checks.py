@@ -1,4 +1,4 @@
-"""Refuses what cannot work in MongoDB, before anything is written."""
+"""Checks that a job can work on MongoDB, before anything is written."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ __all__ = [
 ]
 
 COMMAND_BYTES = 16 * 2**20
-"""The size of the largest document, and so of all statements of a command."""
+"""MongoDB's maximum document size, which also limits the total size of a command's statements."""
 _FIELD_BYTES = 7
-"""What BSON adds to the name and the value of a binary field."""
+"""BSON's overhead for a binary field, in addition to the name and value."""
 _FRAME_BYTES = 64
-"""The most that a statement adds to its key and fields."""
+"""The maximum overhead of a write statement, in addition to the key and fields."""
 _DIGITS = 20
 _SNAPSHOT = "repeatable read"
 _IMPOSSIBLE_CONCERNS = {
@@ -54,7 +54,7 @@ _ACTIONS = {
 
 
 def statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -> int:
-    """The most bytes of a statement that writes such a record."""
+    """Return an upper bound for the size of the statement that writes one record."""
     return _FRAME_BYTES + key_bytes + len("".join(fields).encode()) + _FIELD_BYTES * len(fields) + value_bytes
 
 
@@ -70,7 +70,7 @@ def check_record_size(intent: Intent) -> None:
 
 
 def check_isolation(isolation: str) -> None:
-    """``isolation`` is what a scenario has named for a transaction; empty if it has named nothing."""
+    """Raise ``NotSupportedError`` if MongoDB lacks this isolation level. An empty string means the default level."""
     if isolation not in ("", _SNAPSHOT):
         raise NotSupportedError(
             f'MongoDB has no transaction="{isolation}"; write True, or "{_SNAPSHOT}" for one snapshot of all shards'
@@ -78,8 +78,10 @@ def check_isolation(isolation: str) -> None:
 
 
 def check_room(intent: Intent, layout: Layout) -> None:
-    """Refuse a load that a capped collection cannot hold. A capped collection acknowledges each insert, and deletes its
-    oldest records to make room."""
+    """Raise ``UsageError`` if a capped collection is too small for the load.
+
+    A full capped collection acknowledges each insert, and silently deletes its oldest records.
+    """
     if not layout.cap:
         return
     config, problem = intent.config, f"the table {printable(intent.table)} is {layout.cap}"
@@ -94,8 +96,10 @@ def check_room(intent: Intent, layout: Layout) -> None:
 
 
 def check_writable(hello: Document, copies: object, collections: Iterable[Document]) -> None:
-    """Refuse a server or a collection that cannot take our writes. ``hello`` is what the server says about itself, and
-    ``copies`` the ``w`` of the write concern."""
+    """Raise ``UsageError`` if the server or a collection cannot accept the job's writes.
+
+    ``hello`` is the server's ``isMaster`` response, and ``copies`` is the write concern's ``w``.
+    """
     if hello.get("ismaster") is False:
         raise UsageError("mongodb.url names a member that is not the primary; name its replicaSet, or the primary")
     if waits_for_others(copies) and "setName" not in hello and not is_router(hello):
@@ -111,26 +115,27 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
 
 
 def waits_for_others(copies: object) -> bool:
-    """Whether this ``w`` asks for members that a server need not have."""
+    """Return whether a write concern's ``w`` requires replica set members that may not exist."""
     return copies not in (None, 1, "majority")
 
 
 def empty_write(table: str, copies: object) -> Document:
-    """A command that changes nothing, but lets the server judge ``w``. Only the server knows its hidden members and
-    the members of its shards."""
+    """Build a no-op update that makes the server validate the write concern's ``w``.
+
+    The client cannot validate ``w``, because it sees neither hidden members nor the members of shards.
+    """
     nothing = {"q": {"_id": {"$in": []}}, "u": {"$set": {"nothing": 0}}}
     return {"update": table, "updates": [nothing], "writeConcern": {"w": copies, "wtimeout": 1}}
 
 
 def check_write_concern(copies: object, answer: Document) -> None:
-    """Refuse a ``w`` that the replica set can never satisfy. ``answer`` is that to ``empty_write``."""
+    """Raise ``UsageError`` if the response to ``empty_write`` shows that the replica set can never satisfy ``w``."""
     if reason := _IMPOSSIBLE_CONCERNS.get(answer.get("writeConcernError", {}).get("code")):
         raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
 
 
 def check_privileges(intent: Intent, database: str, privileges: Iterable[Document], remark: str) -> None:
-    """Refuse a job for which the user lacks a privilege. ``privileges`` are those of the user, as ``connectionStatus``
-    lists them."""
+    """Raise ``UsageError`` if the user lacks a privilege for the job. ``privileges`` come from ``connectionStatus``."""
     granted = granted_actions(privileges, database, intent.table)
     needed = _actions(intent)
     if "anyAction" not in granted and (missing := sorted(needed - granted)):
@@ -140,8 +145,10 @@ def check_privileges(intent: Intent, database: str, privileges: Iterable[Documen
 
 
 def _actions(intent: Intent) -> set[str]:
-    """The privileges that a job needs on its table. A workload that does not name its operations may need fewer than
-    all."""
+    """Return the privilege actions that a job needs on its table.
+
+    A workload that does not declare its operations may use only some, so no privileges are required for them.
+    """
     actions = set()
     if not intent.operations.issuperset(_ACTIONS):
         actions = {action for name in intent.operations for action in _ACTIONS.get(name, ())}

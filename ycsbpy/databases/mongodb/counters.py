@@ -1,4 +1,4 @@
-"""The settings and counters of MongoDB."""
+"""Reads MongoDB's settings and ``serverStatus`` counters."""
 
 from __future__ import annotations
 
@@ -38,8 +38,10 @@ _COUNTERS: Table = {
 
 
 async def read_mongodb(ask: Ask, address: str, concern: Document, database: str, layout: str) -> Reading:
-    """Read the server's settings and counters. ``concern`` is the write concern of our writes, which go to a table in
-    ``database`` with this layout."""
+    """Read the server's settings and counters.
+
+    ``concern`` is the job's write concern. ``database`` and ``layout`` describe the job's table.
+    """
     hello, status = await ask({"isMaster": 1}), _with_dotted_names(await ask({"serverStatus": 1}))
     cache = {"WiredTiger's cache": size_text(status.get("wiredTiger.cache.maximum bytes configured"))}
     setup = replace(await write_setup(ask, hello, concern, database), settings=chosen(cache, cache), layout=layout)
@@ -53,7 +55,7 @@ async def read_mongodb(ask: Ask, address: str, concern: Document, database: str,
     counters = translated(_COUNTERS, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
-    if "locks.Global.acquireCount.r" in status:  # the others appear with the first wait
+    if "locks.Global.acquireCount.r" in status:  # the wait counters appear only after the first wait
         counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
     gap = "the shards' counters and settings (a router does not report them)" if is_router(hello) else ""
     sample = Sample(counters, str(status.get("host")))

@@ -1,8 +1,8 @@
-"""Decides which of MongoDB's databases has a table.
+"""Determines which MongoDB database contains a table.
 
-That is ``mongodb.db``, with one exception. A URL that ends in ``/admin`` names only the database of the login, but an
-earlier release took it for that of the tables. So with such a URL, a table stays in ``admin`` if it is there already,
-or if the user may use it only there.
+The database is ``mongodb.db``, with one exception. A URL that ends in ``/admin`` names only the authentication
+database, but an earlier release stored the tables there. With such a URL, a table stays in ``admin`` if it is already
+there, or if the user may use it only there.
 """
 
 from __future__ import annotations
@@ -30,22 +30,24 @@ __all__ = ["ADMIN", "NOTES", "Databases", "Home", "documents_of", "granted_actio
 
 ADMIN = "admin"
 NOTES = "ycsbpy.tables"
-"""The collection with the notes about the tables of its database."""
+"""The collection that stores the metadata of all tables in its database."""
 
 
 class Home(NamedTuple):
-    """The database of a table."""
+    """The MongoDB database that contains a table, with handles for two kinds of reads."""
 
     name: str
     as_workload: AsyncDatabase[Document]
-    """With the read preference and the read concern of the URL."""
+    """The database handle with the URL's read preference and read concern."""
     on_primary: AsyncDatabase[Document]
-    """For reads that must see every acknowledged write, whatever the URL says."""
+    """The database handle for reads that must see every acknowledged write, regardless of the URL's options."""
 
 
 class Databases:
-    """Knows the database of each table. Raises ``PropertyError``. If it ``must_search``, ``search_admin`` must be
-    called before ``home_of``."""
+    """Maps each table to its MongoDB database. Raises ``PropertyError``.
+
+    If ``must_search`` is true, call ``search_admin`` before ``home_of``.
+    """
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:
         try:
@@ -61,7 +63,7 @@ class Databases:
         self._homes: dict[str, Home] = {}
 
     async def search_admin(self) -> None:
-        """Find the tables in ``admin``, also those of which a killed load has left only the notes."""
+        """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
         listing = await self._ask_admin({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in documents_of(listing)}
         if NOTES in names:
@@ -88,7 +90,7 @@ class Databases:
         return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.usual.name, table)
 
     def unused_database(self) -> str:
-        """A remark if the URL names a database that is not used; otherwise an empty string."""
+        """Return a warning if the URL names a database that is not used, otherwise an empty string."""
         if self._was_chosen or self._of_url in (self.usual.name, ADMIN):
             return ""
         return (
@@ -97,7 +99,7 @@ class Databases:
         )
 
     def why_in_admin(self, table: str) -> str:
-        """A remark if the table is in ``admin`` although ``mongodb.db`` is another database; otherwise empty."""
+        """Return a warning if the table is in ``admin`` instead of ``mongodb.db``, otherwise an empty string."""
         if self.home_of(table) is self.usual:
             return ""
         remark = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
@@ -112,17 +114,17 @@ def _home(client: AsyncMongoClient[Document], name: str) -> Home:
 
 
 def documents_of(answer: Document) -> list[Document]:
-    """The first batch of the answer to a listing or a query."""
+    """Return the documents in the first batch of a cursor response."""
     return list(answer.get("cursor", {}).get("firstBatch", ()))
 
 
 def privileges_of(connection_status: Document) -> list[Document]:
-    """The user's privileges. There are none if the server has no access control, or the user no role."""
+    """Return the user's privileges. The list is empty if access control is off or the user has no role."""
     return list(connection_status.get("authInfo", {}).get("authenticatedUserPrivileges", ()))
 
 
 def granted_actions(privileges: Iterable[Document], database: str, table: str) -> set[str]:
-    """What these privileges allow on a table, such as ``find``."""
+    """Return the actions, such as ``find``, that the privileges allow on a table."""
     granted = set()
     for privilege in privileges:
         resource = privilege["resource"]

@@ -124,7 +124,7 @@ class MongoDriver(Driver):
         database = self.databases.home_of(table).name
         if remark := self.databases.why_in_admin(table):
             intent.warn(remark)
-        if intent.is_scenario:  # only its commands tell what it needs
+        if intent.is_scenario:  # its required privileges are not known in advance
             self._commands.resumes_load, self._own_tables = intent.resumes, intent.own_tables
             if intent.loads:
                 await self._check_writes(intent, database)
@@ -140,7 +140,8 @@ class MongoDriver(Driver):
 
     async def _check_writes(self, intent: Intent, database: str) -> None:
         ask, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
-        collections = [] if intent.is_scenario else await self._catalog.listed(intent.table)  # its kinds are the user's
+        # a scenario may use any type
+        collections = [] if intent.is_scenario else await self._catalog.listed(intent.table)
         checks.check_writable(await ask(ADMIN, {"isMaster": 1}), copies, collections)
         if checks.waits_for_others(copies):
             checks.check_write_concern(copies, await ask(database, checks.empty_write(intent.table, copies)))
@@ -150,8 +151,8 @@ class MongoDriver(Driver):
         await self._client.admin.command("ping", read_preference=self._client.read_preference)
 
     async def reading(self) -> Reading:
-        """The server's settings and counters."""
-        with suppress(ClusterError, TimeoutError):  # a lock or a dead shard must not cost the counters
+        """Read the server's settings and counters."""
+        with suppress(ClusterError, TimeoutError):  # still read the counters if a lock or a dead shard blocks this
             async with asyncio.timeout(_LAYOUT_S):
                 self._layout = await self._layout_text()
         ask = partial(self._catalog.command_if_allowed, ADMIN)
@@ -169,8 +170,10 @@ class MongoDriver(Driver):
         return await self._calls.ask(self._sessions, self._read_command, self._table, command)
 
     async def _ask_if_known(self, command: Document) -> Document:
-        """The answer to a command; empty if the server refuses it. Other makers' servers lack some commands, and the
-        checks do without them."""
+        """Run a command, and return an empty response if the server rejects it.
+
+        MongoDB-compatible servers lack some commands, and the checks must work without them.
+        """
         try:
             return await self._ask(command)
         except ClusterError as error:
@@ -202,7 +205,7 @@ class MongoDriver(Driver):
         }
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """The sessions of scenarios."""
+        """Return the session factory that scenarios use to send commands."""
         return MongoSessions(self._commands, self.databases.home_of(table))
 
     def catalog(self) -> MongoCatalog:
@@ -225,7 +228,7 @@ class MongoDriver(Driver):
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if (name := _record_id(start_key)) is None:
             return _BAD_NAME
-        if count <= 0:  # MongoDB would take it for no limit
+        if count <= 0:  # to MongoDB, 0 means no limit
             return Result(Outcome.OK, rows=[])
         documents = await self._find(table, {"$gte": name}, fields, count, sort=[("_id", 1)])
         if isinstance(documents, Result):
@@ -280,7 +283,7 @@ class MongoDriver(Driver):
         return await _batch(self._delete, table, rows)
 
     async def _insert(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
-        """A plain insert, as in go-ycsb. Records that exist are replaced by a second command."""
+        """Insert records with a plain ``insert``, as go-ycsb does. A second command replaces existing records."""
         results, _ = await self._write("insert", table, {name: {"_id": name, **row} for name, row in rows.items()})
         existing = [name for name, result in results.items() if result.error == "duplicate_key"]
         if existing:
@@ -305,13 +308,14 @@ class MongoDriver(Driver):
         return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, MISSING)
 
     async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
-        """The server says only how many records were missing. As in SQL, they are taken to be the first ones."""
+        """Delete records. The server reports only a count, so the first records are assumed to be the missing ones, as
+        in the SQL drivers."""
         results, deleted = await self._write("delete", table, {name: {"q": {"_id": name}, "limit": 1} for name in rows})
         accepted = [name for name, result in results.items() if result is DONE]
         return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], MISSING)
 
     async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
-        """Send one command. Return the result of each statement, and how many records the command has found."""
+        """Send one write command. Return each statement's result and the number of matched records."""
         command = {kind: table, _STATEMENTS[kind]: list(statements.values()), "ordered": False, **self._write_concern}
         answer = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
         if isinstance(answer, Result):
@@ -338,7 +342,7 @@ class MongoDriver(Driver):
         return await self._calls.run(self._sessions, READS, find)
 
     def _source(self, table: str) -> AsyncDatabase[Document]:
-        """The table's database, with the read preference and the read concern that the current read needs."""
+        """Return the table's database, with the read preference and read concern for the current read."""
         home = self.databases.home_of(table)
         return home.on_primary if reads_the_leader() else home.as_workload
 
@@ -357,7 +361,7 @@ async def _batch(
     *,
     merges: bool = False,
 ) -> list[Result]:
-    """Write each key once, because the statements of a command have no order."""
+    """Write a batch. Operations on the same key are combined, because a command's statements are unordered."""
     names, changes = [_record_id(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
     for name, row in zip(names, rows, strict=True):
         if name is not None:
@@ -370,7 +374,7 @@ async def _batch(
 
 
 def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
-    """Divide a batch that is too large for one command."""
+    """Split a batch into parts that each fit in one command."""
     part, size = dict[str, "Row"](), 0
     for name, row in rows.items():
         more = checks.statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
@@ -388,7 +392,7 @@ def _option(name: str, value: Document) -> Document:
 
 
 def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:
-    """The ``_id`` of a record; ``None`` if MongoDB cannot store its key, or would interpret the name of a field."""
+    """Return a record's ``_id``, or ``None`` if the key is not UTF-8 or a field name is special to MongoDB."""
     if not all(map(is_plain_name, fields)):
         return None
     try:

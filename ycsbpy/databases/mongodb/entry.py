@@ -1,4 +1,4 @@
-"""MongoDB's names and URLs."""
+"""MongoDB's entry in the driver registry, with its aliases and URL format."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["MONGODB"]
 
 
 def _read_url(url: DatabaseUrl) -> dict[str, str]:
-    """PyMongo reads the hosts and the options."""
+    """Convert a MongoDB URL to property values. Parsing the hosts and options is left to PyMongo."""
     if url.db in ("", "admin"):  # admin only serves the login
         return {"url": url.text}
     return {"url": url.text, "db": url.db}

@@ -1,4 +1,4 @@
-"""Reads what the owner of a collection has made of it: its shards, indexes and options."""
+"""Reads a collection's layout: its sharding, indexes and options."""
 
 from __future__ import annotations
 
@@ -16,22 +16,23 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.sessions import Document
 
     Ask = Callable[[str, Document], Awaitable[Document]]
-    """Runs a command in a database of the primary. The answer is empty if the server refuses it."""
+    """A function that runs a command in a given database on the primary. A rejected command gives an empty response."""
 
 __all__ = ["Layout", "read_layout"]
 
 _NOT_SHARDED = "not sharded, so one shard gets all operations"
 _OPTIONS = {"validator": "a validator", "clusteredIndex": "clustered", "collation": "a collation", "viewOn": "a view"}
 _DETAILS = ("size", "max", "validationLevel", "validationAction", "pipeline")
-"""These options only belong to others."""
+"""Collection options that only refine another option, and are not listed separately."""
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """How a collection is set up, for the result and for what a drop would lose.
+    """A collection's options, indexes and sharding. Shown in reports, and in the warning about what a drop loses.
 
-    ``indexes`` are the names of those besides ``_id``. ``placement`` says where the records are, if a router leads
-    to them."""
+    ``indexes`` names all indexes except the one on ``_id``. ``placement`` describes the sharding, and is empty unless
+    the server is a router (mongos).
+    """
 
     options: Document = field(default_factory=dict)
     indexes: tuple[str, ...] = ()
@@ -39,12 +40,12 @@ class Layout:
 
     @property
     def is_plain(self) -> bool:
-        """Whether a load would create the same collection again."""
+        """Whether the collection has the default layout, so that dropping and reloading it loses nothing."""
         return not self.options and not self.indexes and self.placement in ("", _NOT_SHARDED)
 
     @property
     def cap(self) -> str:
-        """``capped at 4,096 bytes and 10 records``; empty if the collection may grow."""
+        """The size limit as text, such as ``capped at 4,096 bytes and 10 records``. Empty if there is no limit."""
         if not self.options.get("capped"):
             return ""
         cap = f"capped at {counted(int(self.options.get('size', 0)), 'byte')}"
@@ -60,7 +61,8 @@ class Layout:
 
 
 async def read_layout(ask: Ask, database: str, table: str) -> Layout:
-    """The layout of a collection, as far as the user may read it. One that does not exist is plain."""
+    """Read a collection's layout, as far as the user's privileges allow. A missing collection has the default
+    layout."""
     listed = await ask(database, {"listCollections": 1, "filter": {"name": table}})
     collections = documents_of(listed)
     if listed and not collections:
@@ -76,8 +78,7 @@ async def read_layout(ask: Ask, database: str, table: str) -> Layout:
 
 
 async def _placement(ask: Ask, database: str, table: str) -> str:
-    """Say on which shards a collection is. The role ``readWrite`` may ask whether a collection is sharded, but not by
-    which key."""
+    """Describe how a collection is sharded. The role ``readWrite`` can see whether it is, but not the shard key."""
     statistics = await ask(database, {"collStats": table})
     entries = documents_of(await ask("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}}))
     entry = entries[0] if entries else {}

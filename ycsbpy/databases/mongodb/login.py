@@ -1,4 +1,4 @@
-"""The first commands on a connection of the native engine: the greeting, and a login with SCRAM."""
+"""Performs the MongoDB handshake and SCRAM login on the native engine's connections."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
 _OP_MSG = 2013
 _AUTHENTICATION_FAILED = 18
 _HEAD = struct.Struct("<iiiiIB")
-"""The length, the number, that of the request, the kind, the flags, and the kind of the first section."""
+"""The ``OP_MSG`` header: messageLength, requestID, responseTo, opCode, flagBits, and the first section's kind."""
 
 
 class User(NamedTuple):
-    """Who logs in, and how. An empty ``mechanism`` means the best one that the user has."""
+    """The credentials for a login. An empty ``mechanism`` selects the strongest one that the user supports."""
 
     name: str
     password: str
@@ -38,7 +38,7 @@ class User(NamedTuple):
 
 
 async def greet(wire: Wire, user: User | None, application: str) -> Document:
-    """Return what the server says about itself."""
+    """Send the ``isMaster`` handshake and return the server's response."""
     client: Document = {"driver": {"name": "ycsbpy", "version": __version__}, "os": {"type": platform.system()}}
     if application:
         client["application"] = {"name": application}
@@ -49,8 +49,10 @@ async def greet(wire: Wire, user: User | None, application: str) -> Document:
 
 
 async def log_in(wire: Wire, user: User, hello: Document) -> None:
-    """Log in with SCRAM. PyMongo has logged in with this user. So if the server refuses it here, the phase can still
-    run in Python."""
+    """Log in with SCRAM, or raise ``NeedsPythonError``.
+
+    PyMongo has already logged in as this user, so after a rejection here the phase can still run in Python.
+    """
     try:
         from scramp import ScramClient, ScramException
     except ImportError:

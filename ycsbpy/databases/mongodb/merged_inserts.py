@@ -1,4 +1,4 @@
-"""Collects the inserts of a block of a scenario's load, so that one command writes many records."""
+"""Merges the inserts in one batch of a scenario's load, so that one command writes many records."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 __all__ = ["MergedInsert", "MergedInserts"]
 
 _MOST_BYTES, _MOST_DOCUMENTS = 8 * 2**20, 50_000
-"""Half of what a command can have."""
+"""The limits for buffered inserts: half of MongoDB's limits for one command."""
 
 
 @dataclass(frozen=True, slots=True)
 class MergedInsert:
-    """The inserts of one line of the scenario into one collection. An error must name that line."""
+    """The buffered inserts from one source line of a scenario into one collection. Errors are reported at that line."""
 
     first: Command
     line: tuple[str, int]
@@ -35,8 +35,10 @@ class MergedInsert:
 
 
 class MergedInserts:
-    """The inserts that wait to be sent together. The documents are encoded at once, because the scenario may change
-    them after its call."""
+    """A buffer of inserts that will be sent together.
+
+    Documents are encoded immediately, because the scenario may modify them after its call.
+    """
 
     def __init__(self, codec: CodecOptions[Any]) -> None:
         self._codec = codec
@@ -44,8 +46,10 @@ class MergedInserts:
         self._bytes = self._count = 0
 
     def add(self, command: Command, line: tuple[str, int]) -> bool:
-        """Keep an insert for later. Returns ``False`` for any other command, for an insert with options or with a
-        mistake, and if there is no room for it."""
+        """Buffer an insert, and return whether it was accepted.
+
+        Other commands, invalid inserts, inserts with options, and inserts that would overflow the buffer are declined.
+        """
         if command.name != "insert" or command.document.keys() != {"insert", "documents"}:
             return False
         collection, documents = command.document["insert"], command.document["documents"]

@@ -1,4 +1,4 @@
-"""Which commands of a scenario's load change nothing when ``--resume`` sends them a second time."""
+"""Decides which commands of a scenario's load are idempotent, so that ``--resume`` may send them again."""
 
 from __future__ import annotations
 
@@ -13,8 +13,11 @@ _SETTING = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet", "$min", "$m
 
 
 def can_repeat(time_series: Collection[str], arguments: Any) -> bool:
-    """Judge the arguments of ``db.command``. A continued load leaves out the documents whose ``_id`` exists, but in the
-    collections of a ``time_series``, an ``_id`` is not unique."""
+    """Return whether a resumed load can safely repeat the ``db.command`` call with these arguments.
+
+    A resumed load skips documents whose ``_id`` exists. That fails in the ``time_series`` collections, where ``_id`` is
+    not unique.
+    """
     command = command_of(arguments)
     document = command.document
     if command.effect is Effect.READS or command.name == "createIndexes":
@@ -27,5 +30,5 @@ def can_repeat(time_series: Collection[str], arguments: Any) -> bool:
 
 
 def _only_sets(update: object) -> bool:
-    """Whether an update replaces its document, or gives fields values that do not depend on their old ones."""
+    """Return whether an update replaces its document or uses only idempotent operators, such as ``$set``."""
     return isinstance(update, Mapping) and all(name in _SETTING for name in update if name.startswith("$"))

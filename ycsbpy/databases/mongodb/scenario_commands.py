@@ -1,5 +1,4 @@
-"""What ycsbpy knows about the command documents of a scenario: their effects, their names in reports, and what their
-errors prove."""
+"""Validates a scenario's MongoDB commands, labels them for reports, and classifies their errors."""
 
 from __future__ import annotations
 
@@ -23,6 +22,8 @@ __all__ = ["Command", "Effect", "command_of", "error_in_answer", "error_of"]
 
 
 class Effect(Enum):
+    """Whether a command reads or writes."""
+
     READS = auto()
     WRITES = auto()
     UNKNOWN = auto()
@@ -69,7 +70,7 @@ _OF_THE_MOMENT = NOT_PRIMARY | {
     11601: "Interrupted",
     14031: "OutOfDiskSpace",
 }
-"""These errors are no mistakes in the command."""
+"""The codes of errors that are caused by the server's state, not by an invalid command."""
 _NOT_UNDERSTOOD = {
     9: "FailedToParse",
     13: "Unauthorized",
@@ -84,22 +85,25 @@ _NOT_UNDERSTOOD = {
     40414: "IDLFailedToParse",
     40415: "IDLUnknownField",
 }
-"""The server sends these before it has changed the first document."""
+"""The codes of errors that the server returns before it has changed any document."""
 
 
 class Command(NamedTuple):
-    """A scenario's command, after its checks."""
+    """A validated MongoDB command from a scenario."""
 
     name: str
     document: Document
-    """A copy without ``$db``, which may be changed."""
+    """A mutable copy of the command document, without ``$db``."""
     database: str
-    """Empty for that of ``mongodb.db``."""
+    """The target database. Empty means ``mongodb.db``."""
     effect: Effect
 
     @property
     def has_cursor(self) -> bool:
-        """Whether it returns documents. A pipeline that writes does not, and its whole answer must be judged."""
+        """Whether the command returns documents through a cursor.
+
+        False for a pipeline that writes, because its whole response must be checked for errors.
+        """
         return self.name in _WITH_CURSOR and self.effect is Effect.READS and not self.document.get("explain")
 
     @property
@@ -108,7 +112,7 @@ class Command(NamedTuple):
 
     @property
     def changes_many(self) -> bool:
-        """Whether an error can come after it has changed some documents, which the server then does not count."""
+        """Whether the command can fail after changing some documents, without the server counting those changes."""
         if self.name == "update":
             return any(statement.get("multi") for statement in _documents_in(self.document, "updates"))
         if self.name == "delete":
@@ -117,7 +121,7 @@ class Command(NamedTuple):
 
     @property
     def text(self) -> str:
-        """Its name in a report, such as ``find account by _id``. It has none of the values."""
+        """The command's label in reports, such as ``find account by _id``. The label contains no values."""
         document, subject = self.document, self.document[self.name]
         text = f"{self.name} {subject}" if isinstance(subject, str) else self.name
         if stages := [str(name) for stage in _documents_in(document, "pipeline") for name in stage]:
@@ -128,7 +132,7 @@ class Command(NamedTuple):
 
 
 def command_of(words: Sequence[object]) -> Command:
-    """Check the arguments of ``db.command``. Raises ``UsageError``."""
+    """Parse and validate the arguments of ``db.command``. Raises ``UsageError``."""
     if len(words) != 1 or not isinstance(words[0], Mapping) or not isinstance(next(iter(words[0]), None), str):
         raise UsageError('on MongoDB, db.command takes one document, such as {"find": "account", "filter": {"_id": 1}}')
     document = dict(words[0])
@@ -155,13 +159,13 @@ def command_of(words: Sequence[object]) -> Command:
 
 
 def _documents_in(document: Document, field: str) -> list[Mapping[str, Any]]:
-    """The documents in a list. The server judges whatever else the user has written there."""
+    """Return the documents in a list field. Other values are skipped, and left for the server to reject."""
     parts = document.get(field)
     return [part for part in parts if isinstance(part, Mapping)] if isinstance(parts, list | tuple) else []
 
 
 def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool) -> StatementError:
-    """The exception for an error that the server has sent."""
+    """Convert a server error to a ``StatementError``."""
     code, result = error.get("code", 0), failure(error)
     if code in _CONFLICTS and in_transaction:
         return StatementError(Outcome.FAILED, WRITE_CONFLICT, result.detail)
@@ -173,8 +177,10 @@ def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool
 
 
 def error_in_answer(command: Command, answer: Document, *, in_transaction: bool) -> StatementError | None:
-    """The exception for a failure inside an answer, if it has one. MongoDB answers ``ok: 1`` also if single statements
-    have failed, or if too few members have the write."""
+    """Return an exception for a write error or write concern error in a response, or ``None``.
+
+    MongoDB responds with ``ok: 1`` even if single statements failed, or too few members acknowledged the write.
+    """
     if errors := answer.get("writeErrors"):
         error = error_of(command, errors[0], in_transaction=in_transaction)
         others = (error_of(command, other, in_transaction=False) for other in errors[1:])

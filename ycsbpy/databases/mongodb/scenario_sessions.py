@@ -46,13 +46,16 @@ if TYPE_CHECKING:
 __all__ = ["CommandCalls", "MongoSessions"]
 
 _RESULT_BYTES = 64 * 2**20
-"""As objects of Python, the documents need several times as much memory."""
+"""The maximum BSON size of a result. The decoded Python objects need several times as much memory."""
 _ABORT_S = 1.0
 _COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", Effect.WRITES)
 
 
 class CommandCalls:
-    """What all sessions of one driver share. ``open_sockets`` makes the connections of a number of clients."""
+    """The connection pool and timeouts that all scenario sessions of one driver share.
+
+    ``open_sockets`` opens the connections for a given number of clients.
+    """
 
     resumes_load = False
 
@@ -133,7 +136,7 @@ class _MongoSession(Session):
         return self._perform_after_merged(command)
 
     def merge_inserts(self) -> None:
-        """From now on, plain inserts wait for ``send_merged``, or for another command."""
+        """Start buffering plain inserts until ``send_merged`` is called or another command is sent."""
         self._merged = MergedInserts(self._sessions.database.codec_options)
 
     async def send_merged(self) -> None:
@@ -155,8 +158,10 @@ class _MongoSession(Session):
         return self._send(command)
 
     async def _insert_missing(self, command: Command, ids: list[object]) -> Document:
-        """Insert those documents that do not exist yet. A continued load repeats some records, and meets their
-        documents. In a transaction, that would be fatal."""
+        """Insert only the documents that do not exist yet.
+
+        A resumed load repeats some records, and a duplicate key would abort a transaction.
+        """
         if not self.is_transaction:
             try:
                 return await self._send(command)
@@ -180,8 +185,10 @@ class _MongoSession(Session):
         return answer
 
     async def _send_and_count(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
-        """Run ``work`` on a connection, and add its time to the command's counts. ``work`` returns a ``StatementError``
-        instead of raising it, because its connection stays usable."""
+        """Run ``work`` on a connection, and record its duration in the command's statistics.
+
+        ``work`` returns a ``StatementError`` instead of raising it, because the connection stays usable.
+        """
         counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
         try:
             answer = await self._sessions.calls.run(self._connections, if_lost, work, command, counts)
@@ -229,7 +236,10 @@ class _MongoSession(Session):
         return usual.client.get_database(command.database, read_preference=usual.read_preference)
 
     def _with_concerns(self, command: Command) -> Document:
-        """The document with the concerns of the URL, unless it has its own. A transaction has them as a whole."""
+        """Return the command document with the URL's read and write concerns as defaults.
+
+        Nothing is added in a transaction, where concerns apply to the whole transaction.
+        """
         database, document = self._sessions.database, dict(command.document)
         if self.is_transaction:
             return document
@@ -260,7 +270,7 @@ class _MongoSession(Session):
 
 
 class _MongoTransaction(_MongoSession):
-    """Sends commands in one of MongoDB's transactions, which begins with the first of them."""
+    """Sends commands in a MongoDB transaction, which begins with the first command."""
 
     is_transaction = True
     has_ended = False
@@ -295,7 +305,7 @@ class _MongoTransaction(_MongoSession):
         self.release()
 
     async def _commit(self, session: AsyncClientSession, command: Command, _: Statement) -> StatementError | None:
-        """If the answer is lost, PyMongo asks once more. MongoDB never commits a transaction twice."""
+        """Commit the transaction. If the response is lost, PyMongo retries once; MongoDB never commits twice."""
         try:
             await session.commit_transaction()
         except OperationFailure as error:
@@ -306,7 +316,10 @@ class _MongoTransaction(_MongoSession):
         return None
 
     async def rollback(self) -> None:
-        """If this fails, ``release`` kills the session: MongoDB would keep the transaction's locks for a minute."""
+        """Abort the transaction.
+
+        If the abort fails, ``release`` kills the session, because MongoDB would keep the locks for a minute.
+        """
         self.has_ended = True
         try:
             async with self._turn:
@@ -324,7 +337,7 @@ class _MongoTransaction(_MongoSession):
 
 
 class _KeptSession(Connections[AsyncClientSession]):
-    """Takes one session of the pool, starts a transaction in it, and lends it to each call until it is closed."""
+    """Pins one pooled session to a transaction, so that all of the transaction's calls use that session."""
 
     session: AsyncClientSession | None = None
     _is_broken = _is_lost = False
@@ -361,7 +374,7 @@ class _KeptSession(Connections[AsyncClientSession]):
 async def _all_documents(
     database: AsyncDatabase[Document], command: Document, source: Any, session: AsyncClientSession, counts: Statement
 ) -> Document | StatementError:
-    """The answer to a command with a cursor, as if its first batch had all documents."""
+    """Run a cursor command to its end, and return a response whose first batch holds all documents."""
     undecoded = database.codec_options.with_options(document_class=RawBSONDocument)
     cursor = await database.with_options(undecoded).cursor_command(
         command, read_preference=source, codec_options=undecoded, session=session
@@ -385,7 +398,10 @@ async def _as_answer(answer: Document) -> Document:
 
 
 def _ids_of(insert: Command) -> list[object]:
-    """Empty unless each document has an ``_id``. A load that repeats records refuses such an insert earlier."""
+    """Return the ``_id`` of each document in an insert, or an empty list if any is missing.
+
+    A load that repeats records rejects inserts without ``_id`` before they get here.
+    """
     try:
         return [document["_id"] for document in insert.document["documents"]]
     except (KeyError, TypeError):
@@ -393,8 +409,10 @@ def _ids_of(insert: Command) -> list[object]:
 
 
 def _check_rename(rename: Document, database: str) -> None:
-    """Refuse a move from another database into ``tables=``. The collection would get a new UUID, and so look like one
-    that the scenario has created."""
+    """Reject renaming a collection from another database to one of the scenario's declared ``tables``.
+
+    The collection would get a new UUID, and so appear to have been created by the scenario.
+    """
     guard = GUARD.get()
     if guard is None or guard.rights.is_trusted or str(rename["renameCollection"]).startswith(f"{database}."):
         return

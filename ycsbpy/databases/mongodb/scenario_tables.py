@@ -1,4 +1,7 @@
-"""The collections and views that a scenario creates on MongoDB. A collection's UUID tells it from an earlier one."""
+"""Tracks the collections and views that a scenario creates on MongoDB.
+
+A collection's UUID distinguishes it from an earlier collection with the same name.
+"""
 
 from __future__ import annotations
 
@@ -41,13 +44,19 @@ class MongoTables(OwnTables):
         self._catalog, self._database = catalog, home.on_primary
 
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
-        """A view has no UUID, so its definition stands in. A time series takes the UUID of its buckets."""
+        """Return the UUID of each existing collection.
+
+        A view has no UUID, so a hash of its definition is used. A time series uses the UUID of its buckets.
+        """
         listed = await self._listed([self._collection(name).name for name in names])
         buckets = await self._listed([_BUCKETS + name for name, found in listed.items() if not _uuid_of(found)])
         return {name: _identity(listed[name], buckets.get(_BUCKETS + name, {})) for name in names if name in listed}
 
     async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        """Version 0.4.0 has noted an empty identity for a view and for a time series."""
+        """Return the collections whose current identity matches the one recorded in the metadata.
+
+        Version 0.4.0 recorded an empty identity for views and time series.
+        """
         return [
             name
             for name, identity in present.items()
@@ -64,7 +73,10 @@ class MongoTables(OwnTables):
         return self._database.name
 
     async def claim(self, names: Sequence[str]) -> dict[str, str]:
-        """MongoDB would create a collection at the first insert, when nobody notes that any more."""
+        """Create the missing collections, and return the identities of all named collections.
+
+        Otherwise MongoDB would create them at the first insert, too late for their identities to be recorded.
+        """
         present = await self.identities(names)
         for name in names:
             if name not in present:

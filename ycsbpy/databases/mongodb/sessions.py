@@ -1,7 +1,7 @@
-"""Connects to MongoDB, and says what its errors prove about a write.
+"""Connects to MongoDB, and classifies its errors by whether a write may have been applied.
 
-PyMongo finds the servers and keeps the sockets. Our pool holds its sessions instead: that limits the calls in flight,
-saves making a session for each call, and after a failure a call is sent only when the server answers again.
+PyMongo discovers the servers and owns the sockets, so ycsbpy pools PyMongo's sessions instead. The pool limits the
+calls in flight, avoids creating a session for each call, and after a failure holds calls until the server responds.
 """
 
 from __future__ import annotations
@@ -86,7 +86,8 @@ _WAS_CLOSED = re.compile("connection (is )?(already )?(closed|reset|lost)|broken
 """Matches PyMongo's errors for a connection that the server has closed. Their wording depends on the timing."""
 _SELECTION_S = 5.0
 LATEST = ReadConcern("local")
-"""On the primary, it shows every acknowledged write. The server's default may be ``majority``, which does not."""
+"""The read concern that sees every acknowledged write on the primary. The server's default may be ``majority``, which
+does not."""
 UNAUTHORIZED = 13
 _NOT_DONE = {
     2: "bad_value",
@@ -102,7 +103,8 @@ _NOT_DONE = {
     11000: "duplicate_key",
     17419: "bson_object_too_large",
 }
-"""The errors after which nothing was written. Others can interrupt a write, or come from a router that has lost it."""
+"""The error codes which prove that nothing was written. Other errors can interrupt a write, or come from a router that
+has lost track of the write."""
 NOT_PRIMARY = {
     91: "shutdown_in_progress",
     189: "primary_stepped_down",
@@ -112,11 +114,11 @@ NOT_PRIMARY = {
     13435: "not_primary_no_secondary_ok",
     13436: "not_primary_or_secondary",
 }
-"""The errors of a member that is no longer the primary. Those of single statements come without their names."""
+"""The error codes of a member that is no longer the primary, with their names, which per-statement errors omit."""
 
 
 def failure(error: Mapping[str, Any]) -> Result:
-    """The result of a write for which the server has sent this error."""
+    """Convert a server's error document to the ``Result`` of a write."""
     code, text = error.get("code", 0), one_line(Exception(error.get("errmsg", "")))
     if code in _NOT_DONE:
         return Result(Outcome.FAILED, error=_NOT_DONE[code], detail=text)
@@ -125,6 +127,8 @@ def failure(error: Mapping[str, Any]) -> Result:
 
 
 def refusal(error: Exception) -> Result | None:
+    """Convert a PyMongo exception to a write's ``Result``. Return ``None`` for other errors, such as a lost
+    connection."""
     if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):
         return failure(error.details)
     if isinstance(error, ServerSelectionTimeoutError):
@@ -135,7 +139,7 @@ def refusal(error: Exception) -> Result | None:
 
 
 class _Heartbeats(ServerHeartbeatListener):
-    """Tells the address of a server that PyMongo's monitor has lost."""
+    """Calls ``lost`` with a server's address when PyMongo's heartbeat to that server fails."""
 
     def __init__(self, lost: Callable[[Any], None]) -> None:
         self._lost = lost
@@ -151,8 +155,7 @@ class _Heartbeats(ServerHeartbeatListener):
 
 
 class MongoConnector(Connector[AsyncClientSession]):
-    """Owns PyMongo's client, and makes its sessions. Raises ``PropertyError``. The client connects at its first
-    call."""
+    """Owns the PyMongo client, which connects lazily, and creates its sessions. Raises ``PropertyError``."""
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL)
@@ -174,11 +177,11 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.place = f"mongodb at {self.address}"
 
     def reveals_tls(self) -> bool:
-        """Whether this version of PyMongo has the private member that ``pymongo_tls`` reads."""
+        """Return whether this version of PyMongo has the private attribute that ``pymongo_tls`` reads."""
         return hasattr(self.client.options.pool_options, "_ssl_context")
 
     def pymongo_tls(self) -> SSLContext | None:
-        """How PyMongo uses TLS; ``None`` if it does not. Many options imply it, so we never decide that ourselves."""
+        """Return PyMongo's TLS context, or ``None`` without TLS. Many options imply TLS, so PyMongo decides."""
         pool_options: Any = self.client.options.pool_options
         context: SSLContext | None = pool_options._ssl_context  # noqa: SLF001  no public attribute tells it
         return context
@@ -191,7 +194,10 @@ class MongoConnector(Connector[AsyncClientSession]):
         return session
 
     async def _renew_sockets(self) -> None:
-        """PyMongo keeps its sockets to a former primary, although its address may lead to the new one by now."""
+        """Reset PyMongo's sockets after a failover.
+
+        PyMongo would keep its sockets to the former primary, although the address may now lead to the new primary.
+        """
         if self._rounds_of_sockets != self.renewals.rounds:
             self._rounds_of_sockets = self.renewals.rounds
             try:
@@ -210,18 +216,22 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.kill(connection.session_id)
 
     def kill(self, session: Mapping[str, Any] | None) -> None:
-        """End the commands and the transaction of a session, in the background. It must not be used again."""
+        """Kill a session's commands and transaction in the background. The session must not be used again."""
         self.cancellations.add(MongoLeftover(self.place, self.client, session))
 
     def abort(self, connection: AsyncClientSession) -> None:
-        """PyMongo has closed the socket of a failed call. The server forgets a session that is not used."""
+        """Discard a session. PyMongo has already closed the failed call's socket, and the server expires idle
+        sessions."""
         self._open.discard(connection)
 
     def is_open(self, connection: AsyncClientSession) -> bool:
         return connection in self._open
 
     def _lost(self, address: Any) -> None:
-        """PyMongo replaces the sockets to a lost primary without a word. The pool learns of it through its sessions."""
+        """Mark all sessions as closed if the lost server was the primary.
+
+        PyMongo replaces the sockets silently, so the pool would not notice the failure otherwise.
+        """
         server = self.client.topology_description.server_descriptions().get(address)
         if server is not None and server.is_writable:
             self._open.clear()
@@ -238,17 +248,17 @@ def _written_options(config: Config) -> list[str]:
 
 
 def url_options(config: Config) -> dict[str, str]:
-    """The options of the URL as they are written, such as ``retryWrites=true``, by their names in lower case."""
+    """Map the lowercase name of each URL option to the option as written, such as ``retryWrites=true``."""
     return {option.partition("=")[0].lower(): option for option in _written_options(config)}
 
 
 def url_login(config: Config) -> str:
-    """What the URL has before its hosts: ``USER:PASSWORD``, ``USER`` or nothing."""
+    """Return the credentials in the URL: ``USER:PASSWORD``, ``USER`` or an empty string."""
     return config.text(_URL).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
 
 
 def _check_options(config: Config) -> None:
-    """Refuse an option of the URL that PyMongo does not take. PyMongo's own message does not name the option."""
+    """Raise an error that names any URL option which PyMongo rejects. PyMongo's own message omits the name."""
     for option in _written_options(config):
         try:
             parse_uri(f"mongodb://localhost/?{option}")
@@ -262,7 +272,7 @@ def _options(config: Config) -> dict[str, Any]:
     url = config.text(_URL)
     options: dict[str, Any] = {"connect": False, "retryReads": False, "retryWrites": False}
     options |= {"maxPoolSize": None, "maxConnecting": 2**16}  # our pool is the limit
-    if "serverselectiontimeoutms=" not in url.lower():  # it ends first, because it says why no server is there
+    if "serverselectiontimeoutms=" not in url.lower():  # expires first, because its error gives the cause
         options["serverSelectionTimeoutMS"] = max(
             1, int(1000 * min(_SELECTION_S, config.number("mongodb.timeout") / 2))
         )
@@ -278,7 +288,7 @@ def _options(config: Config) -> dict[str, Any]:
 
 
 def _login(config: Config) -> dict[str, str]:
-    """What the properties add to the login of the URL, or replace in it."""
+    """Return the PyMongo login options from the properties, which complete or replace the URL's credentials."""
     user, password, of_url = config.text(_USER), config.text(_PASSWORD), url_login(config)
     if user and password:
         return {"username": user, "password": password, "authSource": config.text("mongodb.authdb")}
@@ -290,5 +300,5 @@ def _login(config: Config) -> dict[str, str]:
 
 
 def reason_of(error: Exception) -> str:
-    """PyMongo's message, without its description of all servers and settings, or of the command."""
+    """Return PyMongo's error message without the appended dump of servers, settings or the command."""
     return re.split(r" \(configured timeouts|, Timeout: |, full error: | \{ ", one_line(error))[0]

@@ -1,6 +1,6 @@
-"""Names the options of MongoDB's URL and the properties that have no effect, so that none is dropped in silence.
+"""Warns about MongoDB URL options and properties that have no effect.
 
-Options that only PyMongo can honour are not among them: with those, the work runs in Python (``native.py``).
+Options that only PyMongo can honour get no warning, because they make the clients run in Python (``native.py``).
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ _ONLY_IN_PYTHON = {
     "serverselectiontimeoutms": "a call waits up to mongodb.timeout",
     "localthresholdms": "it uses all routers in turn",
 }
-"""Both have the reason for each option, or for one of its values."""
+"""The URL options that the native engine ignores, each with the reason."""
 _LESS_SECURE = ("tlsinsecure", "tlsallowinvalidcertificates", "tlsallowinvalidhostnames")
 
 
 def unused_settings(config: Config, connector: MongoConnector) -> list[str]:
-    """A warning for each option and property that has no effect."""
+    """Return a warning for each option and property that has no effect."""
     return [*_of_connections(config), *_of_login(config), *_of_tls(config, connector)]
 
 
@@ -55,7 +55,8 @@ def _of_connections(config: Config) -> Iterator[str]:
 
 
 def _of_login(config: Config) -> Iterator[str]:
-    """As in go-ycsb, a user in the properties replaces the whole login of the URL."""
+    """Yield warnings about ignored login settings. As in go-ycsb, ``mongodb.username`` replaces the URL's whole
+    login."""
     if not config.text("mongodb.username"):
         if not config.is_default("mongodb.authdb"):
             text = "mongodb.authdb: has no effect without mongodb.username; in mongodb.url, write authSource"
@@ -72,7 +73,7 @@ def _of_tls(config: Config, connector: MongoConnector) -> Iterator[str]:
     options = url_options(config)
     if config.text("mongodb.tls_ca_file") and "tlscafile" in options:
         yield "mongodb.url: tlsCAFile has no effect, because mongodb.tls_ca_file is set"
-    if config.text("mongodb.url").startswith("mongodb+srv:"):  # it has TLS, but PyMongo tells that only later
+    if config.text("mongodb.url").startswith("mongodb+srv:"):  # implies TLS, but PyMongo shows that only later
         return
     if not connector.reveals_tls():
         if config.boolean("mongodb.tls_skip_verify") or options.keys() & _LESS_SECURE:

@@ -1,4 +1,4 @@
-"""What our operations in MongoDB are doing. Any user may see that for the operations of the same user."""
+"""Samples what the job's operations are waiting for in MongoDB. Users need no privilege to see their own operations."""
 
 from __future__ import annotations
 
@@ -22,11 +22,14 @@ _PAUSE_S = 0.4
 _NOTES = "ycsbpy.tables"
 _ENDINGS = ("commitTransaction", "abortTransaction")
 _BY_OPERATION = {"update": "update", "remove": "delete", "insert": "insert"}
-"""The server shows one statement of such a command, instead of the command."""
+"""The command name for each type of write. For writes, ``$currentOp`` shows one statement instead of the command."""
 
 
 def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> Sampler:
-    """It takes none of the clients' sessions. PyMongo makes another socket if all are in use."""
+    """Create a sampler that polls ``$currentOp``.
+
+    The sampler uses none of the clients' sessions. PyMongo opens another socket if all are in use.
+    """
     command = sample_command(client.options.pool_options.appname or "")
     waits_for_replicas = setup is None or setup.copies != 1
 
@@ -40,7 +43,7 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
 
 
 async def _on_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[Seen]:
-    """PyMongo draws one of the secondaries that get our reads, so its operations stand for those of all."""
+    """Sample one secondary, which PyMongo picks at random, and scale its counts to all eligible secondaries."""
     preference = Secondary(client.read_preference.tag_sets, client.read_preference.max_staleness)
     members = client.topology_description.apply_selector(preference)
     secondaries = sum(member.server_type_name == "RSSecondary" for member in members)
@@ -51,7 +54,10 @@ async def _on_secondaries(client: AsyncMongoClient[Document], command: Document)
 
 
 def sample_command(application: str) -> Document:
-    """Groups the operations in the server. Of a command, only the names of its fields leave the server."""
+    """Build the ``$currentOp`` aggregation that counts an application's operations by state.
+
+    The response contains only the commands' field names, never their values.
+    """
     command = {"$ifNull": ["$cursor.originatingCommand", "$command"]}
     condition = {"$ifNull": ["$command.filter", {"$ifNull": ["$command.q", "$command.query"]}]}
     group = {
@@ -83,7 +89,7 @@ def _names_in(document: object) -> Document:
 
 
 def _seen_in(answer: Document, *, waits_for_replicas: bool) -> list[Seen]:
-    """The sample in the answer to ``sample_command``."""
+    """Parse the response to ``sample_command`` into session counts by activity."""
     seen = []
     for group in answer["cursor"]["firstBatch"]:
         fields = group["_id"]
@@ -102,7 +108,10 @@ def _seen_in(answer: Document, *, waits_for_replicas: bool) -> list[Seen]:
 
 
 def _text(name: str, collection: str, fields: Document) -> str:
-    """The beginning of ``Command.text``. While a write waits for its concern, the server may omit the collection."""
+    """Return a sampled command's label, which is a prefix of ``Command.text``.
+
+    While a write waits for its write concern, the server may omit the collection.
+    """
     if collection.startswith("$cmd"):
         return name
     return f"{name} {collection} by {', '.join(fields['by'])}" if fields["by"] else f"{name} {collection}"

@@ -1,6 +1,6 @@
-"""Says when MongoDB acknowledges a write. That follows from the write concern and from what kind of server gets it.
+"""Determines how durable a write is when MongoDB acknowledges it, from the write concern and the kind of server.
 
-Some rules differ from MongoDB's manual. Tests prove each one on servers whose syncs are slow.
+Some rules differ from MongoDB's manual. Tests prove each rule on servers whose syncs are slow.
 """
 
 from __future__ import annotations
@@ -17,25 +17,26 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.sessions import Document
 
     Ask = Callable[[Document], Awaitable[Document]]
-    """Runs a command in the database ``admin`` of the primary. The answer is empty if the server refuses it."""
+    """A function that runs a command in ``admin`` on the primary. A rejected command gives an empty response."""
 
 __all__ = ["is_router", "write_setup"]
 
 _MAJORITY_SYNCS = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
 _OWN_DATABASES = ("admin", "config", "local")
-"""A router sends their writes to the config server, with another write concern. ``local`` is never replicated."""
+"""MongoDB's internal databases. A router sends their writes to the config server, with another write concern. ``local``
+is never replicated."""
 _OWN_STORAGE = (".docdb.amazonaws.com", ".cosmos.azure.com")
-"""DocumentDB and Cosmos DB copy a write in their storage, whatever its write concern is."""
+"""The domains of DocumentDB and Cosmos DB, whose storage replicates every write regardless of its write concern."""
 
 
 def is_router(hello: Document) -> bool:
-    """``hello`` is what a server says about itself."""
+    """Return whether an ``isMaster`` response comes from a router (mongos)."""
     return hello.get("msg") == "isdbgrid"
 
 
 async def write_setup(ask: Ask, hello: Document, concern: Document, database: str) -> Setup:
-    """What a write with this write concern waits for. What the server does not tell stays unknown."""
+    """Determine the syncs and replicas that a write with this write concern waits for, as far as the server reports."""
     if "setName" not in hello and not is_router(hello):
         return Setup(
             _single_server_syncs(hello, concern), copies=1, replicas=1, write_settings=_settings({"w": 1, **concern})
@@ -59,16 +60,17 @@ async def write_setup(ask: Ask, hello: Document, concern: Document, database: st
 
 
 def _syncs_as_asked(concern: Document) -> bool | None:
-    """Whether the write concern itself asks for a sync. For ``fsync`` this is unknown, because it depends on the
-    version."""
+    """Return whether the write concern requests a journal sync. ``fsync`` gives ``None``: it depends on the version."""
     if concern.get("j"):
         return True
     return None if concern.get("fsync") else False
 
 
 def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
-    """Whether a write to a server outside a replica set waits for a sync. Since 8.0, ``w=majority`` leaves the wait for
-    the sync to the replication, which a single server lacks."""
+    """Return whether a write to a standalone server waits for a sync.
+
+    Since 8.0, ``w=majority`` waits for the sync as part of replication, which a standalone server lacks.
+    """
     if concern.get("w") != "majority":
         return _syncs_as_asked(concern)
     version = hello.get("maxWireVersion", 0)
@@ -78,8 +80,10 @@ def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
 
 
 def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
-    """Complete the setup for ``w=majority``. If the replica set wants a majority to sync, ``journal=false`` changes
-    nothing."""
+    """Fill in the syncs and acknowledged copies for ``w=majority``.
+
+    ``journal=false`` has no effect if the replica set has ``writeConcernMajorityJournalDefault`` enabled.
+    """
     if not config:
         return replace(setup, syncs=concern.get("j") or None)
     voters = [member for member in config["members"] if member.get("votes", 1)]
@@ -92,14 +96,14 @@ def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
 
 
 async def _default_concern(ask: Ask) -> Document:
-    """What the server adds to a write concern without ``w``; empty if it does not say."""
+    """Fetch the server's default write concern. The result is empty if the server does not report one."""
     answer = await ask({"getDefaultRWConcern": 1})
     implied = {"w": 1} if "defaultWriteConcernSource" in answer else {}  # since 5.0, no other setting has a default
     return dict(answer.get("defaultWriteConcern", implied))
 
 
 def _settings(concern: Document) -> dict[str, str]:
-    """The write concern in the words of a URL."""
+    """Express a write concern as URL options."""
     settings = {"w": concern.get("w")}
     if "j" in concern or concern.get("w") not in (None, "majority"):
         settings["journal"] = str(bool(concern.get("j"))).lower()

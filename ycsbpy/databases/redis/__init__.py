@@ -1,1 +1,1 @@
-"""Redis and Redis Cluster, on hiredis."""
+"""The driver for Redis and Redis Cluster, built on hiredis."""

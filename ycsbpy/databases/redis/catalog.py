@@ -1,4 +1,7 @@
-"""Tables in Redis are the keys that begin with ``TABLE/``. The notes about one are the hash ``ycsbpy.tables/TABLE``."""
+"""Manages tables and their metadata in Redis.
+
+A table consists of the keys that begin with ``TABLE/``. Its metadata is the hash ``ycsbpy.tables/TABLE``.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,7 @@ __all__ = ["PROGRESS_S", "RedisCatalog"]
 
 PROGRESS_S = 2.0
 _PAGE = 2000
-"""The keys that one ``SCAN`` visits. The server does nothing else for that time, about a millisecond."""
+"""The number of keys that one ``SCAN`` visits. This blocks the server for about a millisecond."""
 
 
 class RedisCatalog(Catalog):
@@ -47,7 +50,7 @@ class RedisCatalog(Catalog):
         self._say = say
 
     async def commands(self) -> CommandTable:
-        """What the server says about its commands, such as which of them only read."""
+        """Fetch the server's information about its commands, such as which are read-only."""
         commands = CommandTable()
         await commands.read(self._router.masters())
         return commands
@@ -56,7 +59,7 @@ class RedisCatalog(Catalog):
         key = notes_key(table)
         reply = await self._router.send(READS, key, packed(("HGETALL", key)))
         if isinstance(reply, Result):
-            if reply.error == "noperm":  # the checks of a job say so
+            if reply.error == "noperm":  # the job's checks warn about this
                 return {}
             raise ClusterError(f"redis: {reply.detail}")
         return {name: text.decode(errors="replace") for name, text in (from_pairs(reply) or {}).items()}
@@ -71,7 +74,7 @@ class RedisCatalog(Catalog):
         return await self.has_no_keys(self.pages(record_key(table, b"")), f"the table {printable(table)}")
 
     async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
-        """Whether all pages are empty. That takes long in a large database, so it shows progress."""
+        """Return whether a key scan finds nothing. Reports progress, because scanning a large database is slow."""
         visited, said_s = 0, monotonic()
         async with aclosing(pages):
             await check_can_list(self._router)
@@ -97,7 +100,10 @@ class RedisCatalog(Catalog):
         await self._for_each(WRITES, "UNLINK", keys)
 
     async def pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
-        """Redis has no index of prefixes, so this visits all keys of all masters. Many pages may be empty."""
+        """Yield the keys with a prefix, page by page.
+
+        Redis has no prefix index, so this scans all keys of all masters. Many pages may be empty.
+        """
         pattern = re.sub(rb"([][*?\\])", rb"\\\1", prefix) + b"*"
         for master in self._router.masters():
             cursor = None
@@ -106,7 +112,8 @@ class RedisCatalog(Catalog):
                 yield list(dict.fromkeys(keys))
 
     async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        """Records of both datatypes. A key with a further slash belongs to another table, such as ``a/b``."""
+        """Read records stored as hashes or strings. A key with a further slash belongs to another table, such as
+        ``a/b``."""
         rows: dict[bytes, Row | None] = {}
         keyprefix = self._keyprefix.encode(errors="surrogateescape")
         kinds = dict(zip(keys, await self._for_each(READS, "TYPE", [prefix + key for key in keys]), strict=True))
