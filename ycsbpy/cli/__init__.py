@@ -1,1 +1,1 @@
-"""The command line: flags in, one session, text and JSON out. Composes what the other parts do."""
+"""The command-line interface: parses flags, calls the library, and prints text or JSON."""

@@ -139,10 +139,10 @@ class LazyGroup(click.Group):
                 return super().invoke(ctx)
         except YcsbpyError as error:
             raise ShownError(error) from error
-        except click.UsageError as error:  # it can quote an argument
+        except click.UsageError as error:  # the message may quote an argument
             from ycsbpy.cli.other_words import with_hint
 
-            if type(error).show is not click.UsageError.show:  # it stands for the help of a group
+            if type(error).show is not click.UsageError.show:  # click uses this subclass to show a group's help
                 raise
             raise ShownUsageError(with_hint(error, arguments)) from None
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
@@ -154,13 +154,14 @@ def _missing_build_in_one_line() -> Iterator[None]:
     try:
         yield
     except ImportError as error:
-        if type(error).__name__ != "NativeModuleMissingError":  # it is defined in the module that failed to import
+        # the class is defined in the module that failed to import
+        if type(error).__name__ != "NativeModuleMissingError":
             raise
         raise ShownError(DriverError(str(error))) from error
 
 
 def _check_for_loose_secrets(words: list[str]) -> None:
-    """Refuse ``-p db.password SECRET`` here. Later, the secret would be quoted as a wrong argument."""
+    """Reject ``-p db.password SECRET`` before click can print the secret as an unexpected argument."""
     from ycsbpy.config.masking import masked_unless_name, resembles_secret
     from ycsbpy.drivers.registry import driver_names
 

@@ -38,12 +38,12 @@ __all__ = ["Check", "State", "clock", "cores", "drivers", "environment", "folder
            "programs", "settings"]  # fmt: skip
 
 FILES_WANTED = 1024
-"""Open files: enough for some hundreds of connections."""
+"""The recommended minimum open-file limit, enough for a few hundred connections."""
 SPACE_WANTED = 1 << 30
-"""Bytes for an embedded cluster's data."""
+"""The recommended minimum free disk space for an embedded cluster's data, in bytes."""
 SLOW_CLOCKS = ("hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit")
 PROGRAMS = {"tiup": "--version", "pd-server": "-V", "tikv-server": "-V"}
-"""Programs that playgrounds run, and their flags to print the version."""
+"""The programs that playgrounds run, each with the flag that prints its version."""
 READINGS = 2_000
 OTHER_VARIABLES = (
     "YCSBPY_OWN_CLUSTERS", "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
@@ -51,14 +51,14 @@ OTHER_VARIABLES = (
     "YCSBPY_TLS",
     "YCSBPY_GO_YCSB", "YCSBPY_PD_SERVER", "YCSBPY_SOAK_SECONDS", "YCSBPY_TIKV_SERVER",
 )  # fmt: skip
-"""Variables that do not correspond to a flag: of the program, of its installation, and of tests and benchmarks."""
+"""Known environment variables that set no flag. They configure the program, its build, tests or benchmarks."""
 
 _REQUIREMENT = re.compile(r"([A-Za-z0-9._-]+)([^;]*)(?:;(.*))?")
 _RELEASE = re.compile(r"Release Version:\s*(\S+)")
 
 
 class State(enum.StrEnum):
-    """The result of a check."""
+    """The outcome of a ``doctor`` check."""
 
     OK = "ok"
     NOTE = "note"  # missing, but not needed
@@ -68,7 +68,7 @@ class State(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One line of the result. If a ``needed`` check fails, the command exits with ``exit_code``."""
+    """The result of one ``doctor`` check. If a ``needed`` check fails, the command exits with ``exit_code``."""
 
     name: str
     state: State
@@ -78,7 +78,6 @@ class Check:
     exit_code: int = 1
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON."""
         return {"name": self.name, "state": str(self.state), "text": self.text, "needed": self.needed, **self.facts}
 
 
@@ -127,7 +126,10 @@ def _packages() -> list[Check]:
 
 
 def settings(user_file: Path | None) -> tuple[Check, Config]:
-    """Check the user's own file. Also returns its configuration, or the defaults if it is invalid."""
+    """Check the user's default properties file.
+
+    Return the result and the file's configuration, or the default configuration if the file is invalid.
+    """
     if user_file is None:
         return Check("settings", State.NOTE, "you have no properties file of your own"), load_config()
     try:
@@ -150,7 +152,7 @@ def environment(variables: Iterable[str], given: Mapping[str, str] = os.environ)
 
 
 def drivers(config: Config) -> list[Check]:
-    """Check whether each driver can be imported and supports the user's own properties."""
+    """Check that each driver can be imported and supports the user's default properties."""
     try:
         from ycsbpy.drivers.registry import DATABASE_TIKV, choose_driver, driver_names
         from ycsbpy.drivers.server_names import aliases
@@ -280,9 +282,9 @@ def _program(name: str, flag: str) -> Check:
 
 
 async def pd(given: tuple[str, ...], config: Config, tls: TlsFiles | None = None) -> list[Check]:
-    """Check PD and the stores of the cluster that load and run would use. It is needed if the user named a PD.
+    """Check PD and the stores of the cluster that ``load`` and ``run`` would use.
 
-    ``tls`` overrides the TLS settings of the configuration.
+    A missing cluster is a failure only if the user specified a PD. ``tls`` overrides the configured TLS settings.
     """
     from ycsbpy.cluster.locate import Kind, locate
     from ycsbpy.observe.clock_check import clock_warnings

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
                   "hgrm", "duration"}  # fmt: skip
-"""Flags that make no sense for a search."""
+"""The flags of ``run`` that do not apply to a capacity search."""
 
 
 @click.command()

@@ -25,12 +25,12 @@ __all__ = ["ceiling"]
 
 DRAWN = 200_000
 CLIENTS = 128
-"""Clients per engine thread, enough to fill the messages."""
+"""The number of clients per engine thread, enough to fill the request batches."""
 
 
 @dataclass(frozen=True)
 class Ceiling:
-    """One result: operations per second, CPU time per operation, and median service time (0 if not measured)."""
+    """One measurement of the client's peak rate, CPU time per operation and median service time (0 if not measured)."""
 
     name: str
     threads: int
@@ -79,7 +79,7 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
 
 
 def _drawing(config: Config, seconds: float) -> Ceiling:
-    """Generate operations and their rows without sending them."""
+    """Measure how fast operations and their rows can be generated without being sent."""
     source, domain = CoreWorkload.from_config(config, 1).source, int(Phase.RUN)
     source.digest(domain, 0, DRAWN // 10, row=True)
     start, drawn = thread_time_ns(), 0
@@ -93,7 +93,7 @@ def _drawing(config: Config, seconds: float) -> Ceiling:
 def _against(
     cluster: NullCluster, files: tuple[str, ...], properties: tuple[str, ...], threads: int, seconds: float
 ) -> Ceiling:
-    """Run the workload on the null cluster as fast as possible."""
+    """Measure the workload's peak throughput against a stub server that stores nothing."""
     given: dict[str, object] = {name: value for name, _, value in (item.partition("=") for item in properties)}
     own = {
         "tikv.pd": cluster.endpoint,

@@ -19,14 +19,14 @@ __all__ = ["compare"]
 
 
 class _SeveralFiles(click.Command):
-    """Accepts several files after ``--old`` and ``--new``."""
+    """A click command that accepts several files after ``--old`` and ``--new``."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, list(_with_repeated_flags(args)))
 
 
 def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
-    """``--old a b`` becomes ``--old a --old b``."""
+    """Rewrite ``--old a b`` as ``--old a --old b``, and likewise for ``--new``."""
     flag, is_first = "", False
     for argument in arguments:
         if argument.startswith("-"):

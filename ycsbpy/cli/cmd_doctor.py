@@ -74,7 +74,7 @@ def _all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | 
 
 
 def _variables(ctx: click.Context) -> list[str] | None:
-    """The environment variables for all flags; None if a command cannot be imported."""
+    """Return the environment variable names of all flags, or None if a command cannot be imported."""
     root = ctx.find_root().command
     assert isinstance(root, click.Group)
     try:

@@ -75,7 +75,7 @@ def dry_run(
     workers: str | None = None,
     resume: bool = False,
 ) -> None:
-    """Do the first step of a command's job, and show what it would do with which driver."""
+    """Implement ``--dry-run``: validate a load or run without connecting, then print its plan and driver."""
     job = _job(command, arguments)
     if isinstance(job, UsageError):
         raise job
@@ -129,7 +129,7 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
 
 
 def _job(command: Command, arguments: BenchArguments) -> Job | UsageError:
-    """The job, or the error that prevents it."""
+    """Build the load or run job. If the arguments are invalid, return the error instead of raising it."""
     try:
         if "seed" not in arguments.flags:
             arguments = replace(
@@ -166,7 +166,10 @@ def _records(plan: Explanation, *, has_regions: bool) -> list[str]:
 
 
 def _boundaries(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
-    """The keys at which the load would split the table. A number that depends on the cluster is not known here."""
+    """Return the keys at which the load would pre-split the table.
+
+    The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
+    """
     load = jobs.get("load")
     if not isinstance(load, Job) or not load.splits or not (_is_tikv(load) or _may_be_tidb(load)):
         return []

@@ -1,4 +1,4 @@
-"""The commands ``ycsbpy load`` and ``ycsbpy run``. Their help and completion import no code of jobs."""
+"""The commands ``ycsbpy load`` and ``ycsbpy run``. Job code is imported lazily, to keep help and completion fast."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ dry_run_option = click.option("--dry-run", is_flag=True, help="Only show what wo
 
 
 def gate_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flags for CI. The command is called with ``baseline`` and ``junit_file``, for ``report``."""
+    """Add the flags for CI regression checks. The command receives ``baseline`` and ``junit_file``."""
 
     @click.option("--baseline", multiple=True, metavar="FILE", type=FILE,
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip

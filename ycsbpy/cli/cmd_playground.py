@@ -31,7 +31,7 @@ VERSION = re.compile(r"(v\d|\^|latest$|nightly)")
 
 
 class PlaygroundGroup(click.Group):
-    """A group that accepts a version like TiUP does, ``playground v7.1.0 --kv 3``, before its commands and flags."""
+    """A command group that accepts a leading version argument, as TiUP does: ``playground v7.1.0 --kv 3``."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if args and VERSION.match(args[0]):
@@ -203,7 +203,7 @@ def clean(tags: Sequence[str], everything: bool) -> None:
 
 
 def display_lines(shown: Display, *, verbose: bool) -> list[str]:
-    """The table of ``display``. Its first three columns are the same as TiUP's."""
+    """Format the process table of ``playground display``. The first three columns match TiUP's."""
     head = ["Pid", "Role", "Uptime"]
     if verbose:
         head += ["Name", "Store", "Address", "State", "Regions", "Leaders"]

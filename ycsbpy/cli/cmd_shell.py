@@ -64,7 +64,7 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
 
 
 def _converse(session: Shell, lines: Iterable[str]) -> None:
-    """Run the lines one by one. Errors are printed and do not end the shell."""
+    """Run interactively entered lines. Errors are printed and do not end the shell."""
     for line in lines:
         try:
             if not session.do(line):
@@ -74,7 +74,7 @@ def _converse(session: Shell, lines: Iterable[str]) -> None:
 
 
 def _numbered(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
-    """The input lines with their positions for error messages."""
+    """Yield ``(location, line)`` for each ``-c`` command, or else for each line of standard input."""
     if commands:
         yield from (("-c", line) for line in commands)
         return

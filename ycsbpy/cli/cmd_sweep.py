@@ -40,7 +40,7 @@ __all__ = ["sweep"]
 
 
 class _Printer(Silent):
-    """Shows the progress on standard error."""
+    """Prints a sweep's progress to standard error."""
 
     def __init__(self) -> None:
         self.line = live_line()
@@ -48,11 +48,11 @@ class _Printer(Silent):
 
     def say(self, text: str) -> None:
         text = echo.fitted(safe_text(text), sys.stderr)
-        with suppress(OSError):  # a closed terminal must not cost the results
+        with suppress(OSError):  # a closed terminal must not abort the sweep
             if self.line is None:
                 click.echo(text, err=True)
             else:
-                self.line.clear()  # its figures may be those of a run that has ended
+                self.line.clear()  # the line may still show the previous run's metrics
                 self.line.print(text, whole=True)
 
     def progress(self, progress: Progress) -> None:
@@ -64,7 +64,7 @@ class _Printer(Silent):
             self.say(interval.glance().line(interval.end_ns / 1e9))
 
     def problem(self, problem: Problem) -> None:
-        if str(problem) not in self._told:  # the result names all variants that have it
+        if str(problem) not in self._told:  # warn once; the final result lists all affected variants
             self._told.add(str(problem))
             self.say(f"  warning: {problem}")
 

@@ -41,7 +41,7 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
     """
     http = cluster_http(pd, tls)
     timeline = Timeline()
-    timeline.add(look(http))  # fails if PD does not answer at the start
+    timeline.add(look(http))  # fails early if PD does not respond
     if as_json:
         click.echo(json.dumps(timeline.samples[-1].to_json(), indent=2))
     elif once or not sys.stdout.isatty():
@@ -54,8 +54,10 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
 
 
 def watch(http: PdHttp, timeline: Timeline, ends: Callable[[], bool]) -> None:
-    """Update the view until Ctrl-C, or until ``ends()`` is true; ``ends`` also waits for the next update. If PD does
-    not answer, the error is shown below the last state."""
+    """Refresh the live view until Ctrl-C, or until ``ends()`` returns true.
+
+    ``ends`` must also wait for the refresh interval. If PD does not respond, the error is shown below the last state.
+    """
     from rich.live import Live
 
     note = ""

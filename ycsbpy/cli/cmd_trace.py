@@ -78,7 +78,10 @@ without_options(trace, *MEASURING, "threads", "duration", "json_file")
 
 
 def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
-    """Call a command that has ``bench_options`` with ``files``: all arguments except a last one that is no trace."""
+    """Decorate a command to split its positional arguments into trace ``files`` and an optional trailing database.
+
+    The command must use ``bench_options``.
+    """
 
     @wraps(command)
     def wrapped(file: str, database: str, more: tuple[str, ...], **rest: Any) -> None:

@@ -160,9 +160,9 @@ without_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "cat
 
 
 def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:
-    """Prove that a table contains the writes in the logs. Print the records that are wrong, and return the result.
+    """Verify that a table contains all logged writes. Print any wrong records, and return a summary line.
 
-    Raises ``DataIntegrityError`` if a record is wrong, and ``ClusterError`` if one cannot be read.
+    Raises ``DataIntegrityError`` if a record is wrong, and ``ClusterError`` if a record cannot be read.
     """
     return _verified(config, arguments, logs)
 

@@ -116,7 +116,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
 
 
 class _Waiting:
-    """Shows the progress of a check: the live view with the current problem on a terminal, else a line now and then."""
+    """Shows the progress of a cluster check: a live view on a terminal, otherwise periodic log lines."""
 
     def __init__(self) -> None:
         self._terminal = sys.stderr.isatty()
@@ -132,7 +132,7 @@ class _Waiting:
         self.clear()
 
     def show(self, timeline: Timeline, verdict: Verdict) -> None:
-        """Update the output."""
+        """Show the latest cluster state and the first remaining problem."""
         if not self._terminal:
             last = timeline.samples[-1:]
             self._line = self._line or ProgressLine()
@@ -159,7 +159,7 @@ def _notify(line: str) -> None:
 
 
 def _show(columns: str, text: str) -> None:
-    """Print a line. On a terminal, a long text continues in its own column."""
+    """Print the leading columns followed by ``text``. On a terminal, ``text`` wraps with a hanging indent."""
     line = columns + text
     if sys.stdout.isatty():
         width = max(shutil.get_terminal_size().columns, len(columns) + 20)

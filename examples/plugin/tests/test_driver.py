@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class TestSqlite(DriverContract):
-    """Runs all tests of the contract."""
+    """Runs ycsbpy's driver contract tests against the SQLite driver."""
 
     @pytest.fixture
     def driver(self, tmp_path: Path) -> SqliteDriver:

@@ -22,7 +22,7 @@ PATH = Property("sqlite.path", Kind.PATH, "example.sqlite", "The file that holds
 
 
 class SqliteDriver(SyncDriver):
-    """To use it: ``ycsbpy run example-sqlite -p sqlite.path=FILE``."""
+    """A SQLite driver. Usage: ``ycsbpy run example-sqlite -p sqlite.path=FILE``."""
 
     name: ClassVar[str] = "example-sqlite"
     properties: ClassVar[Sequence[Property]] = (PATH,)
@@ -88,7 +88,7 @@ class SqliteDriver(SyncDriver):
         return self._write("DELETE FROM records WHERE place = ? AND key = ?", (table, key))
 
     def _write(self, statement: str, arguments: tuple[object, ...]) -> Result:
-        """Run a statement in a transaction. SQLite rolls it back after an error, so then nothing was written."""
+        """Run a statement in a transaction. SQLite rolls back on error, so a failed write has no effect."""
         try:
             with self._connection() as connection:
                 connection.execute(statement, arguments)

@@ -1,4 +1,4 @@
-"""A session store: the first of every few operations writes a session, and the others read it."""
+"""An example workload that models a session store: each session is written once, then read several times."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ STEPS = 5
 
 
 class Sessions(ycsbpy.Workload):
-    """To use it: ``ycsbpy run memory -p workload=example-sessions``."""
+    """A session-store workload. Usage: ``ycsbpy run memory -p workload=example-sessions``."""
 
     def __init__(self, table: str, value: bytes) -> None:
         self.table = table
