@@ -17,7 +17,7 @@ def columns(
 ) -> list[str]:
     """Format a table with a header line, which can be underlined. The columns in ``numbers`` are right-aligned."""
     lines = [list(head), *([["-" * len(name) for name in head]] if underlined else []), *[list(row) for row in rows]]
-    lines = [[without_controls(cell) for cell in line] for line in lines]  # servers choose some of them
+    lines = [[without_controls(cell) for cell in line] for line in lines]  # some cells come from servers
     widths = [max(len(line[column]) for line in lines) for column in range(len(head))]
 
     def put(name: str, cell: str, width: int) -> str:

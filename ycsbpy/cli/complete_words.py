@@ -40,26 +40,26 @@ HELP_WIDTH = 60
 
 
 def databases(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For DB: tikv and all drivers."""
+    """Complete the DB argument with ``tikv`` and the driver names."""
     from ycsbpy.drivers.registry import driver_names
 
     return _matching(driver_names(), typed)
 
 
 def property_files(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``-P``: shipped workloads and files."""
+    """Complete ``-P`` with built-in workloads and file paths."""
     from ycsbpy.config.shipped_workloads import shipped_workloads
 
     return [*_matching(shipped_workloads(), typed), *_paths(typed)]
 
 
 def files(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For names of files."""
+    """Complete a file path."""
     return _paths(typed)
 
 
 def properties(ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``-p``: the name of a property, then its value."""
+    """Complete ``-p`` with a property name, or with a value after the ``=``."""
     from ycsbpy.config.properties import PROPERTIES, find_property
 
     name, equals, value = typed.partition("=")
@@ -75,7 +75,7 @@ def properties(ctx: click.Context, _parameter: click.Parameter, typed: str) -> l
 
 
 def _of_driver(typed: str) -> Sequence[Property]:
-    """The properties of ``mysql`` for ``mysql.po``."""
+    """Return the properties of the driver that the typed prefix names, such as MySQL's for ``mysql.po``."""
     from ycsbpy.drivers.server_names import SERVER_DRIVERS, missing_library
 
     name, dot, _ = typed.partition(".")
@@ -87,38 +87,38 @@ def _of_driver(typed: str) -> Sequence[Property]:
 
 
 def property_names(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``ycsbpy properties NAME``."""
+    """Complete the argument of ``ycsbpy properties NAME``."""
     from ycsbpy.config.properties import PROPERTIES
 
     return [CompletionItem(entry.name, help=_meaning(entry)) for entry in PROPERTIES if entry.name.startswith(typed)]
 
 
 def tables(ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``--table``: tables named in the given files, in the user's file or in the shell's history."""
+    """Complete ``--table`` with tables from the given properties, the user's defaults and the shell history."""
     return _matching(_known_tables(ctx), typed)
 
 
 def backends(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``--backend``."""
+    """Complete ``--backend`` with the backend names."""
     from ycsbpy.cluster.backends import AUTO, NAMES
 
     return _matching((AUTO, *NAMES), typed)
 
 
 def tags(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``--tag`` and ``clean``: the user's playgrounds."""
+    """Complete ``--tag`` and the arguments of ``clean`` with the names of the user's playgrounds."""
     from ycsbpy.cluster import statedir
 
     return _matching([home.tag for home in statedir.homes()], typed)
 
 
 def pd_addresses(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``--pd``: the addresses of running playgrounds and PD's default address."""
+    """Complete ``--pd`` with the addresses of running playgrounds and PD's default address."""
     return _matching(_pds(), typed)
 
 
 def shells(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-    """For ``completion``: the supported shells."""
+    """Complete the argument of ``ycsbpy completion`` with the supported shells."""
     return _matching(SHELLS, typed)
 
 
@@ -181,7 +181,7 @@ def _matching(words: Iterable[str], typed: str) -> list[CompletionItem]:
 
 
 def _paths(typed: str) -> list[CompletionItem]:
-    """Files and folders that match the typed path."""
+    """Return the files and folders that match the typed path."""
     _, _, name = typed.rpartition("/")
     head = typed[: len(typed) - len(name)]
     try:

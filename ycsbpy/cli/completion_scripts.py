@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["NO_BLANK", "SHELLS"]
 
 NO_BLANK = "nospace"
-"""The type of a completion after which the shell must not add a blank."""
+"""The completion type that stops the shell from appending a space."""
 
 _SPECIAL = re.compile(r"([^A-Za-z0-9_@%+=:,./~-])")
 
@@ -78,7 +78,7 @@ fi
 
 @add_completion_class
 class Bash(BashComplete):
-    """Completion in bash; see the module's description."""
+    """Bash completion that splits the command line in Python, because bash also splits words at ``=`` and ``:``."""
 
     source_template: ClassVar[str] = _BASH
 
@@ -101,14 +101,14 @@ class Bash(BashComplete):
 
 @add_completion_class
 class Zsh(ZshComplete):
-    """Completion in zsh, without a blank after incomplete words."""
+    """Zsh completion that appends no space after ``NAME=`` or a folder."""
 
     source_template: ClassVar[str] = _ZSH
 
 
 @add_completion_class
 class Fish(FishComplete):
-    """Completion in fish, which itself omits the blank after ``=`` and ``/``."""
+    """Fish completion. Fish already omits the space after ``=`` and ``/``."""
 
     def format_completion(self, item: CompletionItem[Any]) -> str:
         if item.type == NO_BLANK:
@@ -120,7 +120,7 @@ SHELLS: dict[str, type[ShellComplete]] = {"bash": Bash, "zsh": Zsh, "fish": Fish
 
 
 def _kept(begun: str, breaks: str) -> str:
-    """The beginning of a word that bash keeps, up to the last separator. Completions must not repeat it."""
+    """Return a partial word up to its last separator. Bash keeps this prefix, so completions must omit it."""
     if begun.startswith("-") and "=" in begun:  # click only completes the part after --flag=
         begun = begun.partition("=")[2]
     end = max((begun.rfind(char) for char in breaks if not char.isspace()), default=-1)

@@ -1,6 +1,6 @@
-"""Prints lines that can quote users, files, drivers and servers: without secrets and without escape sequences.
+"""Prints text safely, without the secrets or escape sequences that input, drivers and servers may have put in it.
 
-On a terminal, long lines break between words. In a pipe, each message stays one line.
+On a terminal, long lines wrap between words. In a pipe, each message stays on one line.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["ShownError", "ShownUsageError", "fitted", "say", "show"]
 
 _LABELS = re.compile(r".* {2,}(?=\S)|scenario ")
-"""The columns before a text, as in ``driver   memory``."""
+"""Matches the label columns at the start of a line, such as ``driver`` in ``driver   memory``."""
 
 
 class ShownError(click.ClickException):
@@ -36,7 +36,7 @@ class ShownError(click.ClickException):
 
 
 class ShownUsageError(click.UsageError):
-    """Shows an error of click's parser after the usage of its command, as click does."""
+    """A click usage error whose message is sanitized and wrapped. It is printed after the command's usage line."""
 
     def __init__(self, error: click.UsageError) -> None:
         from ycsbpy.config.masking import safe_text
@@ -46,7 +46,10 @@ class ShownUsageError(click.UsageError):
 
 
 def fitted(text: str, stream: IO[Any]) -> str:
-    """The text in lines that fit the stream, if that is a terminal. A line goes on below its labels, or indented."""
+    """Wrap text to the stream's width if the stream is a terminal.
+
+    Continuation lines are indented, past the label columns if there are any.
+    """
     try:
         width = os.get_terminal_size(stream.fileno()).columns
     except (OSError, ValueError):
@@ -72,7 +75,7 @@ def say(text: str) -> None:
 
 
 def show(text: str) -> None:
-    """Print a result, which can have keys and values, on standard output."""
+    """Print a result to standard output. The text may contain database keys and values."""
     from ycsbpy.config.masking import safe_data
 
     click.echo(fitted(safe_data(text), sys.stdout))

@@ -31,7 +31,10 @@ def main() -> None:
 
 
 def _print_version() -> bool:
-    """Answer without click, whose import would double the time. If the output fails, the usual way says why."""
+    """Print the version without importing click, which would double the startup time.
+
+    Return False if the write fails, so that the normal code path can report the error.
+    """
     from ycsbpy.cli.system_info import version_lines
 
     try:

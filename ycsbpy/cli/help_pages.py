@@ -1,4 +1,4 @@
-"""The help of the commands, with their flags in groups. ``-h`` shows the common flags, and ``--help`` all of them."""
+"""Formats command help with the flags in groups. ``-h`` shows the common flags, and ``--help`` shows all."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import click
 __all__ = ["SHORT", "group_flags"]
 
 SHORT = "ycsbpy.short_help"
-"""The entry of a context's ``meta`` that is true if the user wrote ``-h``."""
+"""The key in click's ``Context.meta`` that records whether the user passed ``-h``."""
 
 _OWN = "Options"
 _GROUPS = {
@@ -24,7 +24,7 @@ _GROUPS = {
     "Cluster to start": "--kv --backend --tag --version --bin-dir --data-dir --region-split-size --pd.port --kv.port "
     "--pd.binpath --kv.binpath --pd.config --kv.config --tiup --wait",
 }
-"""Flags that are in no group are the command's own, and come first."""
+"""The help sections and their flags. Unlisted flags appear under "Options", after the first section."""
 _RARE = (
     "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
     "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
@@ -32,12 +32,12 @@ _RARE = (
     "--wait --before-timeout --max-rate --conncount"
 )
 _FEW = 12
-"""Up to this many flags need neither groups nor a short form."""
+"""The maximum number of flags that help shows as one complete list, without groups."""
 _FLAG_WIDTH = 22
 
 
 def group_flags(command: click.Command) -> None:
-    """Let a command and its subcommands show their flags in groups."""
+    """Make a command and its subcommands group the flags in their help."""
     command.format_options = partial(_format_options, command)  # type: ignore[method-assign]
     if isinstance(command, click.Group):
         for below in command.commands.values():
@@ -73,7 +73,7 @@ def _in_groups(options: list[click.Option]) -> dict[str, list[click.Option]]:
 def _row(option: click.Option, ctx: click.Context, *, is_short: bool) -> tuple[str, str]:
     option.show_envvar = not is_short
     flags, text = option.get_help_record(ctx) or ("", "")
-    if is_short and len(option.opts) > 2:  # other spellings
+    if is_short and len(option.opts) > 2:  # omit the aliases
         flags = f"{option.opts[0]} {option.metavar}"
     return flags, text
 

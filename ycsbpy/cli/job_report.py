@@ -1,4 +1,4 @@
-"""Does the job of a command, and shows its progress and its result."""
+"""Runs a load or benchmark job from the command line: shows progress, prints the result and saves the reports."""
 
 from __future__ import annotations
 
@@ -38,11 +38,14 @@ __all__ = ["report", "report_load", "report_run"]
 
 _READER_GONE = (errno.EPIPE, errno.EIO)
 _MANY_WINDOWS = 10_000
-"""The reports of a longer run take seconds to write, so its summary is printed first. Its journal keeps it safe."""
+"""The number of measurement windows above which the summary is printed before the reports are saved.
+
+Saving such a long run takes seconds. Meanwhile, the journal file protects the result.
+"""
 
 
 def report_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
-    """Do what ``ycsbpy load`` does."""
+    """Execute ``ycsbpy load``: start or resume the load, and print its result."""
     if not resume:
         report(job_for("load", arguments.database, arguments.config()), arguments, on_workers(workers))
         return
@@ -58,14 +61,17 @@ def _resume_line(job: Job) -> str:
 
 
 def report_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
-    """Do what ``ycsbpy run`` does."""
+    """Execute ``ycsbpy run``: run the benchmark, and print its result."""
     job = job_for("run", arguments.database, arguments.config())
     report(job, arguments, on_workers(workers), baseline, junit_file=junit_file)
 
 
 @contextmanager
 def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) -> Iterator[None]:
-    """Print the warnings if the database fails. One may be the cause, such as an unset variable in a password."""
+    """Print the warnings if the block raises ``ClusterError``.
+
+    A warning may explain the failure, such as an unset variable in a password.
+    """
     try:
         yield
     except ClusterError:
@@ -75,7 +81,7 @@ def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) 
 
 
 def _only_mistakes(document: Document) -> list[Problem]:
-    """The mistakes in a scenario, unless the command has also failed for a reason that does not follow from them."""
+    """Return the scenario's script errors, or an empty list if the command also failed for an unrelated reason."""
     mistakes = mistakes_among(document.headlines)
     consequences = (Kind.LOAD_INCOMPLETE, Kind.GAVE_UP, Kind.SHARD_MISSING, Kind.NOT_COMPARED)
     others = (one for one in document.headlines if one.exit_code and one.kind not in consequences)
@@ -83,14 +89,17 @@ def _only_mistakes(document: Document) -> list[Problem]:
 
 
 def _name_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
-    """Say that the files of the result are written, unless a problem says where they are instead."""
+    """Print the names of the written reports, unless a reported problem says that they were saved elsewhere."""
     are_elsewhere = any(problem.kind in (Kind.FILE_NOT_WRITTEN, Kind.BASELINE_KEPT) for problem in document.headlines)
     if not are_elsewhere and (line := written_line([job.html_file, job.json_file, job.junit_file])):
         notify(line)
 
 
 def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
-    """Keep a result that has reached nobody for ``ycsbpy report``. Writing a report has removed the journal already."""
+    """Keep the recovery journal for ``ycsbpy report`` if the result could not be printed; otherwise remove it.
+
+    If a report was written, the journal has already been removed.
+    """
     if not was_printed:
         with saving_first():
             job.journal.keep(document)
@@ -125,9 +134,11 @@ def report(
     junit_file: str = "",
     first_line: Callable[[Job], str] | None = None,
 ) -> None:
-    """Do a job, show its progress and its result, and write the report. ``how`` is the argument of ``perform``.
-    ``checked`` adds the results of checks after the run. Raises the job's worst problem, which can be a change since
-    the ``baseline``."""
+    """Run a job, show its progress and result, and write its reports.
+
+    ``how`` executes the job, for example on workers. ``checked`` adds the results of post-run checks to the report.
+    Raises the job's most severe problem, which may be a regression against ``baseline``.
+    """
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = live_line()
     printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
@@ -135,7 +146,7 @@ def report(
     unprinted_warnings = list(job.config.warnings)
 
     def begin(complete: Job) -> None:
-        """Start to print, once the job has taken its properties from the table."""
+        """Print the opening messages, once the job's properties have been completed from the table's manifest."""
         unprinted_warnings.clear()
         printer.follow(complete)
         if first_line is not None:

@@ -21,9 +21,9 @@ _QUIT = b"qQ"
 
 @contextmanager
 def quit_pressed() -> Iterator[Callable[[float], bool]]:
-    """Yields a function that waits for the given seconds or until ``q`` is pressed, and returns whether it was pressed.
+    """Yield a function that waits up to the given seconds for the ``q`` key, and returns whether it was pressed.
 
-    Meanwhile, the terminal does not echo keys. If standard input is not a terminal, the function only waits.
+    Inside the block, the terminal does not echo keys. If standard input is not a terminal, the function only sleeps.
     """
     if not sys.stdin.isatty():
         yield _only_wait

@@ -51,7 +51,7 @@ __all__ = [
 MEASURING = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
-"""Flags of ``bench_options`` that have no effect in commands that send nothing."""
+"""The measurement flags of ``bench_options``. They do not apply to commands that send no operations."""
 FILES = "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 PROPERTIES = "Set a property; overrides files. Can be repeated."
 PD_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
@@ -61,7 +61,7 @@ PORT = click.IntRange(1, 65535)
 
 
 class _FileName(click.ParamType):  # type: ignore[type-arg]  # only later versions of click have arguments
-    """The name of a file. An empty one is an error, because it is usually a shell variable that is not set."""
+    """A click type for file names. It rejects an empty name, which usually comes from an unset shell variable."""
 
     name = "file"
 
@@ -90,7 +90,7 @@ class BenchArguments:
     json_file: str = ""
     html_file: str = ""
     user_file: Path | None = None
-    """The user's own properties file, which has the lowest rank."""
+    """The user's default properties file, which has the lowest precedence."""
     as_go_ycsb: bool = False
     """Whether the program was started through a link named ``go-ycsb``."""
     summary: bool = False
@@ -115,7 +115,7 @@ class BenchArguments:
 
 
 def record_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the argument DB and the flags for properties to a command. It is called with ``BenchArguments``."""
+    """Add the DB argument and the table and property flags to a command, which receives ``BenchArguments``."""
 
     @click.argument("database", metavar="[DB|URL|SCENARIO.py]", default="tikv", shell_complete=complete_words.databases)
     @click.option(
@@ -188,7 +188,10 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _check_cluster(pd: str | None, properties: tuple[str, ...]) -> None:
-    """Raise ``UsageError`` if a variable would replace the cluster that ``-p`` names: a load would write into it."""
+    """Raise ``UsageError`` if an environment variable would override ``-p tikv.pd``.
+
+    A load would otherwise write to the wrong cluster.
+    """
     from ycsbpy.config import Placed, written_value
 
     if isinstance(pd, Placed) and (named := written_value("tikv.pd", overrides=properties)) not in (None, pd):
@@ -212,7 +215,7 @@ def _check_database(name: str) -> None:
 
 
 def warn_of_ending(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
-    """The callback of a flag that writes a file. It warns if the file's name promises another ``content``."""
+    """Warn if an output file's extension does not match its ``content``. This is a click callback."""
     from ycsbpy.report.file_names import misleading_ending
 
     if file and not ctx.resilient_parsing and (warning := misleading_ending(file, content)):
@@ -233,7 +236,7 @@ def report_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def bench_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add all arguments and flags of a workload command. It is called with ``BenchArguments``."""
+    """Add all arguments and flags of a workload command, which receives them as ``BenchArguments``."""
 
     @record_options
     @click.option("--threads", cls=SharedOption, metavar="N", help="Number of concurrent clients. [default: 1]")
@@ -403,24 +406,24 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def without_options(command: click.Command, *names: str) -> None:
-    """Remove flags of ``bench_options`` that make no sense for a command."""
+    """Remove the named ``bench_options`` flags from a command to which they do not apply."""
     command.params = [one for one in command.params if one.name not in names or keep_old_flag(command, one)]
 
 
 def set_help(command: click.Command, **texts: str) -> None:
-    """Replace the help of flags that differ from those of ``run``."""
+    """Override the help text of the named flags for one command."""
     for option in command.params:
         if isinstance(option, click.Option):
             option.help = texts.get(option.name or "", option.help)
 
 
 def _text(value: str | tuple[str, ...]) -> str:
-    """A flag's value as the text of a property; repeated flags become a list."""
+    """Convert a flag's value to a property value. The values of a repeated flag are joined with commas."""
     return value if isinstance(value, str) else ",".join(value)
 
 
 def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--pre-split`` to a command with ``bench_options``, which turns it into a property."""
+    """Add the flag ``--pre-split``. The command must use ``bench_options``, which converts the flag to a property."""
     return click.option(
         "--pre-split",
         cls=SharedOption,
@@ -430,14 +433,14 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--warmup`` to a command with ``bench_options``, which turns it into a property."""
+    """Add the flag ``--warmup``. The command must use ``bench_options``, which converts the flag to a property."""
     return click.option(
         "--warmup", cls=SharedOption, metavar="TIME", help="Warm up for this long before measuring. [default: 0]"
     )(command)
 
 
 def log_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--log`` to a command with ``bench_options``, which turns it into a property."""
+    """Add the flag ``--log``. The command must use ``bench_options``, which converts the flag to a property."""
     return click.option(
         "--log",
         metavar="FILE",
@@ -457,7 +460,7 @@ def workers_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--fail-on``, as a tuple of texts."""
+    """Add the repeatable flag ``--fail-on``. The command receives a tuple of strings."""
     return click.option(
         "--fail-on",
         multiple=True,
@@ -509,7 +512,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def pd_option(command: Callable[..., None], text: str = PD_HELP) -> Callable[..., None]:
-    """Add the flag ``--pd`` with this help."""
+    """Add the flag ``--pd``, with ``text`` as its help."""
     option = click.option(
         "--pd", cls=SharedOption, metavar="HOST:PORT", help=text, shell_complete=complete_words.pd_addresses
     )
@@ -517,8 +520,10 @@ def pd_option(command: Callable[..., None], text: str = PD_HELP) -> Callable[...
 
 
 def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
-    """Return a client for PD: the given one, the one in the user's file, that of a running playground, or the one on
-    127.0.0.1:2379. It uses TLS if ``tls`` or the user's file has certificates.
+    """Locate PD and return an HTTP client for it.
+
+    The address comes from ``pd``, else the user's default properties, else a running playground, else 127.0.0.1:2379.
+    The client uses TLS if ``tls`` or the default properties specify certificates.
 
     Raises ``UsageError`` if the address or a certificate is invalid, and ``ClusterError`` if there is no PD.
     """
@@ -539,7 +544,7 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
 
 
 def _own_tls() -> TlsFiles | None:
-    """The certificate files set in the user's own file."""
+    """Return the TLS files set in the user's default properties file, if any."""
     from ycsbpy.config import TikvSettings, load_config, written_value
 
     file = user_file()
@@ -549,7 +554,10 @@ def _own_tls() -> TlsFiles | None:
 
 
 def given_endpoints(pd: str | None) -> tuple[str, ...]:
-    """The PD addresses from ``--pd`` or from the user's own file; empty if there are none. Raises ``UsageError``."""
+    """Return the PD addresses from ``--pd`` or the user's default properties, or an empty tuple.
+
+    Raises ``UsageError`` if an address is not HOST:PORT.
+    """
     from ycsbpy.config import written_value
 
     place, file = "--pd", user_file()

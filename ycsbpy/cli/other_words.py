@@ -1,8 +1,8 @@
-"""Says what to write for a command, a flag or an argument that ycsbpy does not have.
+"""Suggests corrections for unknown commands, flags and arguments.
 
-People arrive with the words of pgbench, sysbench, go-tpc, memtier_benchmark and k6. The words for properties are in
-``config/unknown_names.py``, where the library uses them too; here are those that only a command line has. A hint is an
-ending for a message, such as ``"; write --target OPS"``, and is empty if nothing is likely to be meant.
+Users often type the names from pgbench, sysbench, go-tpc, memtier_benchmark or k6. This module covers command-line
+names; ``config/unknown_names.py`` covers properties, for the library too. A hint is a suffix for an error message, such
+as ``"; write --target OPS"``, or empty if there is no likely match.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ _FLAGS = {
     _URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server "
     "--driver",
 }
-"""What we have, and the flags of other tools for it. A letter is here only if the tools agree on its meaning."""
+"""Maps ycsbpy's flags to their equivalents in other tools. A short flag is listed only if the tools agree on it."""
 _FLAGS_BY_SCENARIO = {
     "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _URL: "-d -D"},
     "tpcb": {
@@ -65,28 +65,28 @@ _FLAGS_BY_SCENARIO = {
         "-p test=select_only": "-S --select-only",
     },
 }
-"""The flags whose meaning follows from the scenario: go-tpc's and sysbench-tpcc's for tpcc, and pgbench's for tpcb."""
+"""Flag equivalents that depend on the scenario: go-tpc's and sysbench-tpcc's for tpcc, and pgbench's for tpcb."""
 _AMBIGUOUS = {
     "-T": {"go-tpc": "--threads", "pgbench": "--duration"},
     "-t": {"pgbench": "-p operationcount=N with the total of all clients"},
     "-D": {"pgbench": "-p NAME=VALUE"},
     "-S": {"pgbench": "-p test=select_only with -P tpcb"},
 }
-"""Letters on which the tools disagree. Their hints say for which tool they hold."""
+"""Short flags whose meaning differs between benchmark tools, with ycsbpy's equivalent for each tool."""
 _IN_CAPACITY = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
-"""What replaces the settings that a capacity search chooses itself."""
+"""The flags to suggest for ``ycsbpy capacity`` in place of settings that the search controls."""
 _OF_CONNECTION = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
 _OF_OLTP = re.compile(
     r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"
     r"|(simple|sum|order|distinct|number_of)_ranges|(non_)?index_updates|delete_inserts|random_points|delta|tables"
 )
-"""The options of sysbench that are parameters of the model ``oltp``."""
+"""Matches the sysbench options that are parameters of the ``oltp`` scenario."""
 _EXTRA_ARGUMENTS = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
 _LEAST_SIMILARITY = 0.82
 
 
 def command_hint(word: str, commands: Collection[str]) -> str:
-    """The hint for an unknown command."""
+    """Return a suggestion to append to the error message for an unknown command."""
     for ours, others in _COMMANDS.items():
         if word.lower() in others.split():
             return f"; write ycsbpy {ours}"
@@ -96,7 +96,10 @@ def command_hint(word: str, commands: Collection[str]) -> str:
 
 
 def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.UsageError:
-    """An error of click's parser with our hint in place of click's guess. ``arguments`` follow the command."""
+    """Return a click usage error with click's suggestion replaced by ycsbpy's hint.
+
+    ``arguments`` are the command-line arguments after the command name.
+    """
     if error.ctx is None:
         return error
     command = error.ctx.command
@@ -129,7 +132,10 @@ def _flag_hint(flag: str, command: click.Command, arguments: Collection[str]) ->
 
 
 def _our_spelling(flag: str, arguments: Collection[str]) -> str:
-    """Our flag or property for another tool's flag, given the scenario and database in the arguments; or nothing."""
+    """Translate another tool's flag to ycsbpy's flag or property; return an empty string if there is none.
+
+    The result depends on the scenario and the database named in ``arguments``.
+    """
     workloads = {PurePath(word.removeprefix("-P").removeprefix("--property-file=")).stem for word in arguments}
     of_scenario = [flags for scenario, flags in _FLAGS_BY_SCENARIO.items() if scenario in workloads]
     for flags in (*of_scenario, _FLAGS):
@@ -148,7 +154,7 @@ def _our_spelling(flag: str, arguments: Collection[str]) -> str:
 
 
 def _usage_in(command: click.Command, ours: str) -> str:
-    """How to write one of our flags or properties for a command; empty if the command does not take it."""
+    """Return the usage text of a flag or property for a command, or an empty string if the command lacks the flag."""
     if command.name == "capacity":
         ours = _IN_CAPACITY.get(ours.partition("=")[0], ours)
     usages = _usages(command)
@@ -164,7 +170,7 @@ def _connection_hint(usages: Collection[str]) -> str:
 
 
 def _space_hint(context: click.Context) -> str:
-    """For ``-p recordcount 100``, where the value has become an argument."""
+    """Return a hint if a ``NAME=VALUE`` pair was typed with a space, as in ``-p recordcount 100``."""
     for option in context.command.params:
         values = context.params.get(option.name or "")
         if "=" in (option.metavar or "") and isinstance(values, tuple) and not all("=" in one[:-1] for one in values):
@@ -183,7 +189,7 @@ def _argument_hint(word: str) -> str:
 
 
 def _usages(command: click.Command) -> dict[str, str]:
-    """Each flag of a command as it is written, such as ``--target OPS``."""
+    """Map each visible flag of a command to its usage text, such as ``--target OPS``."""
     options = (one for one in command.params if isinstance(one, click.Option) and not one.hidden)
     return {flag: f"{flag} {option.metavar or ''}".strip() for option in options for flag in option.opts}
 
@@ -197,7 +203,7 @@ def _is_database(word: str) -> bool:
 
 
 def _spelling_hint(word: str, known: Collection[str]) -> str:
-    """For an abbreviation or a typing error. The dashes of flags count for nothing."""
+    """Return a "did you mean" hint for an abbreviation or a typo. Leading dashes are ignored."""
     names, name = {each.lstrip("-"): each for each in known}, word.lstrip("-")
     meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_slip(name, each)]
     if len(meant) != 1:
@@ -206,5 +212,8 @@ def _spelling_hint(word: str, known: Collection[str]) -> str:
 
 
 def _is_slip(word: str, known: str) -> bool:
-    """Whether a word has the same letters in another order, or one wrong letter. Similarity misses short words."""
+    """Return whether ``word`` is ``known`` with reordered letters or one wrong letter.
+
+    difflib's similarity ratio misses these typos in short words.
+    """
     return len(word) == len(known) and (sorted(word) == sorted(known) or sum(map(str.__ne__, word, known)) == 1)

@@ -1,5 +1,4 @@
-"""Handles failures of standard output and standard error during a command: a full disk, a closed pipe or terminal, and
-readers that do not read."""
+"""Handles failures of standard output and standard error: a full disk, a closed pipe or terminal, a stalled reader."""
 
 from __future__ import annotations
 
@@ -29,19 +28,22 @@ if TYPE_CHECKING:
 __all__ = ["Output", "install", "output_may_be_lost"]
 
 MOST_WAITING = 10_000
-"""How many texts wait for a reader before the oldest are dropped."""
+"""The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
 
 
 class Output(BufferedWriter):
-    """Writes to the binary buffer of a text stream. If a write fails, further output is discarded, and the command ends
-    with a message of one line. If ``on_loss`` is set, it is called instead, and the command continues."""
+    """A binary buffer for standard output or standard error that handles write errors.
+
+    After a failed write, further output is discarded and the command ends with a one-line error. If ``on_loss`` is set,
+    it is called instead, and the command continues.
+    """
 
     on_loss: OnLoss | None = None
     waiting: _Waiting | None = None
-    """Writes the data on a thread, if it is set."""
+    """The background writer thread, or None to write directly."""
 
     def write(self, data: Buffer) -> int:
-        """Write data; see ``BufferedWriter``."""
+        """Write the data, or queue it if a background writer is active."""
         if self.waiting is not None:
             self.waiting.put(bytes(data))
             return memoryview(data).nbytes
@@ -52,7 +54,7 @@ class Output(BufferedWriter):
             return memoryview(data).nbytes
 
     def flush(self) -> None:
-        """Flush the buffer; see ``BufferedWriter``."""
+        """Flush the buffer, and handle a closed pipe or an error from the background writer."""
         try:
             if self.waiting is not None and (problem := self.waiting.problem or _lost_reader(self)):
                 self.waiting = None
@@ -62,7 +64,7 @@ class Output(BufferedWriter):
             self._lost(error)
 
     def discard(self) -> None:
-        """Write further output nowhere."""
+        """Redirect further output to the null device."""
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, self.fileno())
         os.close(nowhere)
@@ -79,7 +81,7 @@ class Output(BufferedWriter):
 
 
 class _Waiting(WritingThread):
-    """Texts that wait for the reader of an output. If there are too many, the oldest are dropped."""
+    """A thread that writes queued output. If the reader falls too far behind, the oldest entries are dropped."""
 
     def __init__(self, output: Output) -> None:
         self.dropped = False
@@ -87,7 +89,7 @@ class _Waiting(WritingThread):
         super().__init__(iter(self._texts.get, None), output.raw)
 
     def put(self, text: bytes) -> None:
-        """Add a text. Returns at once."""
+        """Queue data for writing, without blocking."""
         if self._texts.qsize() >= MOST_WAITING:
             self.dropped = True
             with suppress(Empty):
@@ -95,14 +97,16 @@ class _Waiting(WritingThread):
         self._texts.put(text)
 
     def finish(self) -> bool:
-        """See ``WritingThread``."""
+        """Wait for the queue to drain, and return whether everything was written."""
         self._texts.put(None)
         return super().finish()
 
 
 def _lost_reader(output: Output) -> OSError | None:
-    """Return an error if the output is a pipe that nobody can read any more. This also works while only raw latencies
-    are printed, which another thread writes."""
+    """Return a ``BrokenPipeError`` if the output is a pipe whose reader has closed it.
+
+    Polling needs no write, so this also works when the only output is raw latencies, which another thread writes.
+    """
     poll = select.poll()
     poll.register(output, 0)
     is_lost = any(events & select.POLLERR for _, events in poll.poll(0))
@@ -110,7 +114,7 @@ def _lost_reader(output: Output) -> OSError | None:
 
 
 def install() -> None:
-    """Replace standard output and standard error with wrappers. A failed write to standard error ends no command."""
+    """Wrap standard output and standard error to handle write errors. Failed writes to standard error are ignored."""
     _open_what_is_closed()
     if sys.stdin is None:  # it was closed when Python started
         sys.stdin = Path(os.devnull).open(encoding="utf-8")  # noqa: SIM115  it stays open
@@ -121,7 +125,7 @@ def install() -> None:
 
 
 def _show_traceback(_kind: object, error: BaseException, _traceback: object) -> None:
-    """The exception of a driver can contain its password."""
+    """Print an uncaught exception with secrets masked, because a driver's exception may contain a password."""
     import traceback
 
     from ycsbpy.config.masking import safe_text
@@ -130,7 +134,7 @@ def _show_traceback(_kind: object, error: BaseException, _traceback: object) -> 
 
 
 def _open_what_is_closed() -> None:
-    """Open standard streams that are closed (``>&-`` in a shell). Otherwise the next socket would get their number."""
+    """Reopen closed standard streams (``>&-``) on the null device, so that no socket gets their file descriptors."""
     for number in range(3):
         try:
             os.fstat(number)
@@ -145,7 +149,7 @@ def _made(stream: TextIO | None) -> TextIO:
         return stream
     raw: Any = getattr(stream.buffer, "raw", stream.buffer)  # python -u has no buffer
     can_fail = stream.errors == "strict" or (stream.errors == "surrogateescape" and stream.encoding != "utf-8")
-    errors = "replace" if can_fail else stream.errors  # an old terminal must not cost the result
+    errors = "replace" if can_fail else stream.errors  # an encoding error must not lose the result
     return TextIOWrapper(Output(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
 
 
@@ -154,10 +158,10 @@ def _ignore(_error: OSError) -> None: ...
 
 @contextmanager
 def output_may_be_lost(on_loss: OnLoss) -> Iterator[None]:
-    """Continue if standard output fails inside the block, and call ``on_loss``.
+    """Call ``on_loss`` instead of failing if standard output breaks inside the block.
 
-    Threads write the output, so a full pipe or a paused terminal does not block anyone inside the block. The block ends
-    when everything is written, or when Ctrl-C ends the wait for a reader that does not read.
+    Background threads write the output, so a full pipe or a paused terminal does not block the caller. Leaving the
+    block waits until everything is written, or until Ctrl-C.
     """
     stdout, stderr = (getattr(stream, "buffer", None) for stream in (sys.stdout, sys.stderr))
     if not isinstance(stdout, Output) or not isinstance(stderr, Output):
@@ -166,7 +170,7 @@ def output_may_be_lost(on_loss: OnLoss) -> Iterator[None]:
     stdout.on_loss = on_loss
     try:
         if os.path.sameopenfile(stdout.fileno(), stderr.fileno()):
-            with _on_a_thread(stdout, stderr):  # a single one keeps the order of the lines
+            with _on_a_thread(stdout, stderr):  # a single thread keeps the lines in order
                 yield
         else:
             with _on_a_thread(stderr), _on_a_thread(stdout):
@@ -177,7 +181,7 @@ def output_may_be_lost(on_loss: OnLoss) -> Iterator[None]:
 
 @contextmanager
 def _on_a_thread(*outputs: Output) -> Iterator[None]:
-    """Write to outputs, which are the same file, on one thread inside the block."""
+    """Route writes through one background thread inside the block. All ``outputs`` must refer to the same file."""
     waiting, complete = _Waiting(outputs[0]), False
     for output in outputs:
         output.waiting = waiting
@@ -195,7 +199,7 @@ def _on_a_thread(*outputs: Output) -> Iterator[None]:
             raise
         finally:
             for output in outputs:
-                output.flush()  # reports a problem
+                output.flush()  # reports any write error
                 output.waiting = None
                 if not complete:
                     output.discard()

@@ -44,8 +44,11 @@ _LINES_IN_SIGHT = 20
 
 
 def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool = False) -> Printer:
-    """Choose ``ForPeople`` if standard output is a terminal or the user asks for the ``summary``, and no other format
-    is set. Raises ``UsageError`` if the user asks for both."""
+    """Create the result printer for a job.
+
+    The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
+    ``summary`` is combined with another format.
+    """
     form_given = _has_asked_for_format(job)
     if summary and form_given:
         raise UsageError("--summary: another format is set for standard output; leave one of them out")
@@ -58,7 +61,7 @@ def _has_asked_for_format(job: Job) -> bool:
 
 
 class Printer(ABC):
-    """The common part of both printers: the live line and messages on standard error."""
+    """The base class of result printers. It handles the live status line and messages on standard error."""
 
     shows_problems = False
     """Whether ``result`` shows why the command failed. Otherwise the command must raise an error."""
@@ -69,22 +72,22 @@ class Printer(ABC):
         self._verbose = verbose
         self._told: set[str] = set()
         self._about_clients: Problem | None = None
-        """The early warning that the clients are too few."""
+        """The warning about too few clients, if one was printed during the run."""
 
     def follow(self, job: Job) -> None:
-        """Take the job as its table has completed it."""
+        """Replace the job with the version whose properties were completed from the table's manifest."""
         self._job = job
 
     @abstractmethod
     def interval(self, interval: Interval) -> None:
-        """Print the figures of an interval."""
+        """Print the metrics of one reporting interval."""
 
     @abstractmethod
     def result(self, document: Document) -> None:
         """Print the final result."""
 
     def spoiled_result(self, document: Document) -> None:  # noqa: B027  people need nothing
-        """Print what readers still need of a result that a mistake in the scenario has made worthless."""
+        """Handle a result that a script error has invalidated. By default, print nothing."""
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
@@ -96,7 +99,7 @@ class Printer(ABC):
             click.echo(fitted(text, sys.stderr), err=True)
 
     def progress(self, progress: Progress) -> None:
-        """Show the progress."""
+        """Update the live status line."""
         click.echo(nl=False)  # flush standard output, which ends the run if nobody can read it any more
         if self._line is not None:
             self._line.progress(progress)
@@ -104,7 +107,7 @@ class Printer(ABC):
     def problem(self, problem: Problem) -> None:
         """Print a problem as soon as it occurs."""
         if problem.kind in (Kind.TOO_FEW_CLIENTS, Kind.FEW_CLIENTS):
-            if self._about_clients is not None:  # a warm-up and each worker have their own
+            if self._about_clients is not None:  # the warm-up and each worker report this separately
                 return
             self._about_clients = problem
         self.notify(f"{_WARNING}{problem}")
@@ -117,7 +120,8 @@ class Printer(ABC):
                 self.notify(f"{_WARNING}{text}")
 
     def _final(self, problem: Problem, document: Document) -> Problem:
-        """A problem of the result, so that it neither repeats nor contradicts the early warning about clients."""
+        """Reword a missed-target problem so that it does not repeat or contradict an earlier too-few-clients
+        warning."""
         if self._about_clients is None or not self._is_in_sight(self._about_clients):
             return problem
         for phase in document.phases:
@@ -126,7 +130,7 @@ class Printer(ABC):
         return problem
 
     def _is_in_sight(self, warning: object) -> bool:
-        """Whether a warning was printed during the run."""
+        """Return whether the warning was already printed during the run."""
         return safe_text(str(warning)) in self._told
 
     def _out(self, text: str) -> None:
@@ -144,21 +148,21 @@ class Printer(ABC):
 
 
 class ForPeople(Printer):
-    """Prints results for people on a terminal."""
+    """Prints human-readable results for a terminal."""
 
     shows_problems = True
 
     def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
         super().__init__(job, line, verbose=verbose)
         self._lines_since: dict[str, int] = {}
-        """How many lines of figures have followed each message."""
+        """The number of interval lines printed since each message."""
 
     def interval(self, interval: Interval) -> None:
         self._out(self._figures(interval))
         self._lines_since = {text: self._lines_since.get(text, 0) + 1 for text in self._told}
 
     def _is_in_sight(self, warning: object) -> bool:
-        """Whether a warning was printed during the run, and has not scrolled away."""
+        """Return whether the warning was printed during the run and has not scrolled off the screen."""
         text = safe_text(str(warning))
         return text in self._told and self._lines_since.get(text, 0) < _LINES_IN_SIGHT
 
@@ -184,9 +188,10 @@ class ForPeople(Printer):
 
 
 class ForPrograms(Printer):
-    """Prints results in go-ycsb's or another requested format on standard output, and the rest on standard error.
+    """Prints machine-readable results to standard output, and messages to standard error.
 
-    Nothing is printed before the first result, so that an invalid address gives a single line.
+    The default format is go-ycsb's. Nothing is printed before the first result, so that an invalid address produces
+    only one error line.
     """
 
     def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
@@ -201,13 +206,14 @@ class ForPrograms(Printer):
             self._echo(properties_lines(self._job.shown_properties(all_of_them=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
-        # A mistake may end the run before its first result.
+        # A script error may end the run before its first result.
         if not any(error.is_mistake for error in progress.error_counts):
             self._begin()
         super().progress(progress)
 
     def spoiled_result(self, document: Document) -> None:
-        """A program gets the figures if it has asked for a format, or if the run has succeeded in part to its end."""
+        """Print the metrics despite a script error, if a format was requested or the run finished with some
+        successes."""
         has_figures = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
         )

@@ -40,7 +40,7 @@ class Seldom:
         self._next = now() + EVERY_S
 
     def due(self) -> bool:
-        """Whether the next message is due."""
+        """Return whether the next message is due, and if so restart the interval."""
         now = self._now()
         if now < self._next:
             return False
@@ -49,7 +49,7 @@ class Seldom:
 
 
 class ProgressLine:
-    """Shows the first remaining problem of a check that is being repeated."""
+    """A status line that shows the first remaining problem while a cluster check is retried."""
 
     def __init__(self, seldom: Seldom | None = None) -> None:
         self._terminal = sys.stderr.isatty()
@@ -57,7 +57,7 @@ class ProgressLine:
         self._begun = time.monotonic()
 
     def show(self, regions: int, operators: int, verdict: Verdict) -> None:
-        """Update the line."""
+        """Show the Region and operator counts and the first remaining problem."""
         first = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
         self.show_text(f"{counted(regions, 'Region')}, {counted(operators, 'operator')}: {first}")
 
@@ -77,7 +77,7 @@ class ProgressLine:
 
 @contextmanager
 def loading() -> Iterator[Observer]:
-    """An observer that shows the progress of a load or run."""
+    """Yield an observer that shows the progress of a load or run."""
     live = live_line()
     if live is None:
         yield Lines()
@@ -98,12 +98,12 @@ class Lines(Silent):
             click.echo(f"{progress.phase.name.lower()}: {facts(progress)}", err=True)
 
     def problem(self, problem: Problem) -> None:
-        """One line."""
+        """Print the problem as a warning."""
         say(f"warning: {problem}")
 
 
 class _Live(Silent):
-    """Shows progress on the live line."""
+    """Shows a job's progress on the terminal's live status line."""
 
     def __init__(self, line: LiveLine) -> None:
         self._line = line
@@ -112,5 +112,5 @@ class _Live(Silent):
         self._line.progress(progress)
 
     def problem(self, problem: Problem) -> None:
-        """One line, above the live line."""
+        """Print the problem as a warning above the live status line."""
         self._line.print(fitted(f"warning: {problem}", sys.stderr), whole=True)

@@ -1,4 +1,4 @@
-"""The type of flags whose value is a share."""
+"""The click parameter type for fractions and percentages."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ __all__ = ["SHARE"]
 
 
 class _Share(click.FloatRange):
-    """A share such as ``0.1`` or ``10%``."""
+    """A fraction such as ``0.1`` or ``10%``."""
 
     name = "share"
 

@@ -1,4 +1,4 @@
-"""What Ctrl-C and other signals do while no load or run is active. Those have their own handlers."""
+"""Handles Ctrl-C and other signals outside loads and runs, which install their own handlers."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def stopped_by_sigterm() -> Iterator[None]:
 
 @contextmanager
 def saving_first() -> Iterator[None]:
-    """Save a report in the block: only the second Ctrl-C or SIGTERM interrupts it, and a closed terminal does not."""
+    """Protect the saving of a report: inside the block, ignore SIGHUP and the first Ctrl-C or SIGTERM."""
 
     def first(_number: int, _frame: object) -> None:
         for number in (signal.SIGINT, signal.SIGTERM):
@@ -51,7 +51,7 @@ def saving_first() -> Iterator[None]:
 
 
 def end_at_once() -> None:
-    """End the process, whatever it waits for. The live line has hidden the terminal's cursor, so show it again."""
+    """Exit the process immediately, after restoring the cursor that the live status line has hidden."""
     if os.isatty(2) and select.select([], [2], [], 0)[1]:  # writing to a paused terminal would block
         os.write(2, SHOW_CURSOR)
     os._exit(Interrupted.exit_code)

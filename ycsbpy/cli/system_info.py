@@ -18,12 +18,15 @@ NATIVE = ("workload", "recording", "engine", "calls", "channels", "nullstore")
 
 _GCC = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)")
 _CLANG = re.compile(rb"clang version [0-9.]+")
-"""A pattern that begins with a fixed text is found many times faster in a large file."""
+"""Matches clang's version string. The literal prefix makes searching a large file many times faster."""
 _FOLDER = Path(__file__).resolve().parents[1] / "_native"
 
 
 class NativeModule(NamedTuple):
-    """A native module. ``compiler`` is read from its file (empty if stripped); ``why`` explains why it is missing."""
+    """The build status of a compiled extension module.
+
+    ``compiler`` is read from the binary (empty if stripped). ``why`` is the reason if the module is missing.
+    """
 
     name: str
     built: bool
@@ -32,7 +35,7 @@ class NativeModule(NamedTuple):
 
 
 def version_lines() -> list[str]:
-    """The version in the first line, as scripts expect it, followed by details of the build."""
+    """Return the output of ``--version``: the version on the first line, as scripts expect, then build details."""
     modules = native_modules()
     built = [module.name for module in modules if module.built]
     compilers = sorted({module.compiler for module in modules if module.compiler})
@@ -48,7 +51,7 @@ def version_lines() -> list[str]:
 
 
 def native_modules(folder: Path = _FOLDER) -> list[NativeModule]:
-    """All native modules, whether they are built or not."""
+    """Return the build status of every native module."""
     return [_native_module(name, folder) for name in NATIVE]
 
 

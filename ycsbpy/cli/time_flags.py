@@ -1,4 +1,4 @@
-"""The type of flags whose value is a time."""
+"""The click parameter type for durations."""
 
 from __future__ import annotations
 
@@ -11,8 +11,10 @@ __all__ = ["TimeRange"]
 
 
 class TimeRange(click.FloatRange):
-    """A time such as ``30s`` or ``1m30s``. The result, the limits and a number without a unit count ``unit``
-    seconds."""
+    """A click type for a bounded duration, such as ``30s`` or ``1m30s``.
+
+    The result, the bounds and bare numbers are in multiples of ``unit`` seconds (60 for minutes).
+    """
 
     name = "time"
 

@@ -31,7 +31,7 @@ EVENTS_SHOWN = 6
 
 
 def board(timeline: Timeline, note: str = "") -> RenderableType:
-    """The live view of ``top`` and ``walk``, as wide as the terminal. ``note`` is shown as the last line."""
+    """Build the live cluster view of ``top`` and ``walk``, as wide as the terminal. ``note`` is its last line."""
     return _Board(timeline, note)
 
 
@@ -81,18 +81,18 @@ def _drawn(timeline: Timeline, note: str, width: int) -> RenderableType:
 
 
 def _spark_width(rows: Sequence[Sequence[str]], width: int) -> int:
-    """The width that the other columns leave for the sparkline; 0 if that is too small."""
+    """Return the width that the other columns leave for the sparkline, or 0 if it is too narrow."""
     taken = sum(max(map(len, column)) for column in zip(BOARD_HEAD, *rows, strict=True)) + 2 * len(BOARD_HEAD)
     return min(SPARK_WIDTH, width - taken) if width - taken >= len(OVER_TIME) else 0
 
 
 def store_lines(stores: Iterable[StoreFacts]) -> list[str]:
-    """The stores as a table in plain text."""
+    """Format the stores as a plain-text table."""
     return columns(STORE_HEAD, store_rows(stores), underlined=False, numbers={*STORE_HEAD} - WORDS)
 
 
 def store_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
-    """The cells of the table ``STORE_HEAD``, sorted by store id."""
+    """Return one row of table cells per store, sorted by store id. The columns match ``STORE_HEAD``."""
     return [
         (str(s.id), s.address, s.state, str(s.regions), str(s.leaders), str(s.size_mib), f"{s.score:.1f}")
         for s in sorted(stores, key=lambda store: store.id)
@@ -100,7 +100,7 @@ def store_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
 
 
 def sparkline(points: Sequence[tuple[float, float]], highest: float, *, end_s: float, width: int = SPARK_WIDTH) -> str:
-    """A small chart of the time from 0 to ``end_s``: each character shows the value at the end of its interval."""
+    """Draw a sparkline from time 0 to ``end_s``. Each character shows the value at the end of its interval."""
     marks = []
     value, index = 0.0, 0
     for column in range(width):

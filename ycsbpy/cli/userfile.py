@@ -1,4 +1,4 @@
-"""Finds the user's own properties file."""
+"""Finds the properties file that holds the user's defaults."""
 
 from __future__ import annotations
 

@@ -25,11 +25,11 @@ PREFIX = "YCSBPY"
 
 
 class SharedOption(click.Option):
-    """A flag with the same meaning, and the same variable, in all commands that have it."""
+    """A flag that has the same meaning and the same environment variable in every command."""
 
 
 class WordsOption(SharedOption):
-    """A flag that can be repeated. Values from its variable come first."""
+    """A repeatable flag. Values from its environment variable precede those from the command line."""
 
     def consume_value(self, ctx: click.Context, opts: Mapping[str, Any]) -> tuple[Any, ParameterSource]:
         from ycsbpy.config import Placed
@@ -53,9 +53,12 @@ class WordsOption(SharedOption):
 
 
 def name_variables(command: click.Command, path: Sequence[str]) -> None:
-    """Set the environment variables of all flags of a command and its subcommands. ``path`` has the command's names."""
+    """Assign an environment variable name to each flag of a command and its subcommands.
+
+    ``path`` is the command's full name, such as ``["verify", "data"]``.
+    """
     for option in command.params:
-        if isinstance(option, click.Option) and (not option.hidden or option.callback):  # old flags too
+        if isinstance(option, click.Option) and (not option.hidden or option.callback):  # includes deprecated flags
             shared = isinstance(option, SharedOption)
             option.envvar = "_".join([PREFIX, *([] if shared else map(_upper, path)), _flag(option)])
             option.show_envvar = True
@@ -65,7 +68,7 @@ def name_variables(command: click.Command, path: Sequence[str]) -> None:
 
 
 def variables(command: click.Command) -> list[str]:
-    """The environment variables of a command and its subcommands, after ``name_variables``."""
+    """Return the environment variable names of a command and its subcommands. Call ``name_variables`` first."""
     own = [str(option.envvar) for option in command.params if isinstance(option, click.Option) and option.envvar]
     below = list(command.commands.values()) if isinstance(command, click.Group) else []
     return own + [name for subcommand in below for name in variables(subcommand)]

@@ -38,7 +38,7 @@ LOOK_S = 0.05
 
 
 class Database:
-    """A database as a context manager. Entering it raises ``YcsbpyError`` if the database cannot be reached."""
+    """The shell's database connection, as a context manager. Entering raises ``YcsbpyError`` if connecting fails."""
 
     def __init__(self, name: str, config: Config, notify: Say) -> None:
         self._name = name
@@ -99,7 +99,7 @@ class Database:
     async def _called(
         self, catalog: Catalog | None, function: Callable[..., Awaitable[Result]], table: object, *arguments: object
     ) -> Result:
-        """With a ``catalog``, a table that does not exist is created first."""
+        """Await a driver method. If ``catalog`` is given, first create the table if it does not exist."""
         if catalog is not None and table not in self._existing:
             if await catalog.is_empty(str(table)):
                 await catalog.create(str(table))

@@ -30,7 +30,7 @@ __all__ = [
 ]
 
 MOST_RECORDS = 1_000_000
-"""The limit for one scan, because all its records are held in memory."""
+"""The maximum number of records per scan, because the whole result is held in memory."""
 
 _BLANKS = " \t\r\n"
 _CONTROL = {"n": b"\n", "t": b"\t", "r": b"\r"}
@@ -40,7 +40,10 @@ _NUMBER = re.compile(r"[0-9]{1,9}")
 
 
 class Call(NamedTuple):
-    """A call of a driver's method. ``arguments`` follow the key. The last one has the names of fields, if any."""
+    """A shell command that calls a driver method.
+
+    ``arguments`` are passed after the key. The last argument, if any, contains the field names.
+    """
 
     method: str
     key: bytes
@@ -49,21 +52,21 @@ class Call(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """Switch to another table, or show the current one."""
+    """The shell command that switches to another table, or shows the current one."""
 
     name: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Help:
-    """Show all commands or the syntax of one."""
+    """The shell command that lists all commands, or shows the syntax of one."""
 
     command: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Quit:
-    """Leave the shell."""
+    """The command that exits the shell."""
 
 
 Command = Call | Table | Help | Quit
@@ -98,7 +101,7 @@ def parse(line: str) -> Command | None:
 
 
 def canonical_name(name: str) -> str:
-    """A command's name in lower case, with aliases resolved; ``exit`` is ``quit``, as in go-ycsb's shell."""
+    """Return a command's name in lower case, with aliases resolved; ``exit`` is ``quit``, as in go-ycsb's shell."""
     return {"exit": "quit", "?": "help"}.get(name.lower(), name.lower())
 
 
@@ -152,7 +155,7 @@ def _encoded(char: str) -> bytes:
 
 
 def shown(data: bytes) -> str:
-    """Convert bytes to text on one line. Everything except printable UTF-8 is escaped as in ``words``."""
+    """Format bytes as one line of text, with backslash escapes for everything except printable UTF-8."""
     return "".join(_shown(char) for char in data.decode("utf-8", "surrogateescape"))
 
 
@@ -165,7 +168,7 @@ def _shown(char: str) -> str:
 
 
 def quoted(data: bytes) -> str:
-    """Convert bytes to one word that ``words`` can read."""
+    """Escape and quote bytes so that the shell parses them back as one word."""
     text = shown(data)
     if text and not any(char.isspace() or char in "\"'#" for char in text):
         return text
@@ -180,7 +183,7 @@ def _text(word: bytes, what: str) -> str:
 
 
 def _fields(given: Sequence[bytes]) -> tuple[str, ...] | None:
-    """The names of fields; ``None`` stands for all."""
+    """Decode the field names. Return None, meaning all fields, if none are given."""
     return tuple(_text(word, "a field's name") for word in given) or None
 
 

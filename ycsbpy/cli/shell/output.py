@@ -52,7 +52,7 @@ def _long(title: str, row: Row) -> list[str]:
 
 
 def _name(field: str) -> str:
-    """The database can have fields of any name."""
+    """Escape a field name for display, because names from the database may contain any character."""
     return shown(field.encode(errors="backslashreplace"))
 
 
@@ -90,7 +90,7 @@ def _value(data: bytes) -> str | dict[str, str]:
 
 
 def help_lines(command: str) -> list[str]:
-    """The help text for all commands or for one."""
+    """Return the help for one shell command, or for all commands if ``command`` is empty."""
     if command:
         return [COMMANDS[command].usage, f"  {COMMANDS[command].summary}"]
     widest = max(len(syntax.usage) for syntax in COMMANDS.values())

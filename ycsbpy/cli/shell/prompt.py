@@ -31,7 +31,7 @@ _OFFERED = 1_000
 
 
 def history_file() -> Path:
-    """The path of the history file."""
+    """Return the path of the shell's history file."""
     return state_folder() / "shell_history"
 
 
@@ -58,7 +58,7 @@ def prompt_lines(shell: Shell) -> Iterator[str]:
 
 
 class History:
-    """The lines of this and earlier shells. If the file cannot be used, only those of this shell."""
+    """The shell's persistent command history. If its file is unusable, the history covers only this session."""
 
     def __init__(self, readline: ModuleType | None, path: Path) -> None:
         self.readline = readline
@@ -91,7 +91,7 @@ class History:
 
 
 def tables_in_history() -> list[str]:
-    """Names of tables that occur in the history."""
+    """Return the table names used in ``table`` commands in the shell history."""
     try:
         lines = history_file().read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:
@@ -101,7 +101,7 @@ def tables_in_history() -> list[str]:
 
 
 def candidates(shell: Shell, before: str, text: str) -> list[str]:
-    """Completions for ``text``, which follows ``before`` on the line."""
+    """Return the completions for ``text``. ``before`` is the preceding part of the line."""
     try:
         earlier = [word.decode(errors="replace") for word in words(before)]
     except UsageError:  # inside quotes

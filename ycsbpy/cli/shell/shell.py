@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Calls", "Shell"]
 
-_MS = 1e6  # nanoseconds
+_MS = 1e6
 
 
 class Calls(Protocol):
@@ -32,7 +32,7 @@ class Calls(Protocol):
 
 
 class Shell:
-    """Runs commands with ``do``. Tables and keys that were used are kept for completion.
+    """Executes shell commands on a database, and remembers the tables and keys used, for completion.
 
     ``width`` is the terminal's width, or None in a pipe. On a terminal, the duration of each call is shown.
     """
