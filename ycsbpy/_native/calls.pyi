@@ -1,7 +1,7 @@
-"""Calls from Python for the native engine. ``ycsbpy.drivers.access`` says what they do.
+"""Sends key-value calls from Python to the native TiKV engine. ``ycsbpy.drivers.access`` documents the calls.
 
-A call begins when it is made, not when it is awaited. The calls of one pass of the event loop go to the engine
-together, and those that have ended come back together.
+A call begins when it is made, not when it is awaited. The calls of one event loop iteration go to the engine together,
+and completed calls come back together.
 """
 
 from asyncio import AbstractEventLoop
@@ -11,27 +11,33 @@ from typing import Self, final
 
 @final
 class Caller:
-    """Passes calls from an event loop to the ``Engine`` that has it as its source. ``contract`` is the module
-    ``ycsbpy.drivers.access``, for its exceptions. ``timeout_ns`` is the age at which a transaction fails."""
+    """Passes key-value calls from an event loop to a native ``Engine``. Use it as the engine's ``source``.
+
+    ``contract`` is the module ``ycsbpy.drivers.access``, which provides the exceptions. A transaction fails when it is
+    older than ``timeout_ns``.
+    """
 
     def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, timeout_ns: int) -> Self: ...
     def flush(self) -> None:
-        """Pass on the calls now, not at the end of the event loop's pass."""
+        """Send the queued calls to the engine now, instead of at the end of the event loop iteration."""
 
     def close(self, problem: str) -> None:
-        """Let all open and later calls fail with this message. The engine must have ended."""
+        """Fail all pending and future calls with this error message. The engine must have stopped."""
 
     @property
     def in_flight(self) -> int:
-        """The number of calls that have not ended, without rollbacks and heartbeats."""
+        """The number of pending calls, excluding rollbacks and heartbeats."""
 
     @property
     def waited_ns(self) -> int:
-        """How long answers have waited for Python in all, after the engine had them."""
+        """The total time between the engine completing calls and Python processing their results."""
 
 @final
 class Access:
-    """The table whose keys in requests begin with ``prefix`` and are below ``end``. ``ttl`` is the default of puts."""
+    """Reads and writes one TiKV table through the native engine.
+
+    The table's stored keys begin with ``prefix`` and are below ``end``. ``ttl`` is the default time to live of puts.
+    """
 
     def __new__(
         cls,
@@ -61,6 +67,7 @@ class Access:
 
 @final
 class Transaction:
+    """A TiKV transaction on the native engine. Writes are buffered until the commit."""
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]: ...
     def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]: ...
     def scan(

@@ -1,4 +1,7 @@
-"""Connections of the engine that carry users' own statements and commands, on the event loop that has made them."""
+"""Native connections for a scenario's SQL statements and Redis commands.
+
+Each connection runs on the event loop that created it.
+"""
 
 from asyncio import Task
 from collections.abc import Awaitable, Callable, Generator, Iterable, Sequence
@@ -8,7 +11,7 @@ from ycsbpy._native.engine import Wire
 from ycsbpy.drivers.access import Transaction
 
 class Statement:
-    """Counts how often a statement or command was sent, and the time until its answer."""
+    """Execution counts and latencies of one SQL statement or Redis command."""
 
     count: int
     failed: int
@@ -18,58 +21,64 @@ class Statement:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """These four are added to the operation's ``CallCounts``. A session fills them for commands, because ``Db`` cannot
-    tell what their replies mean."""
+    """The bytes written by the command. The key and byte counters are added to the operation's ``CallCounts``. The
+    Redis session sets them, because ``Db`` cannot interpret Redis replies."""
     def note(self, ns: int, has_failed: bool) -> None: ...
 
 class Channel:
-    """A connection after its login. It is closed if a reply is late or not understood."""
+    """An authenticated connection to a server. It closes if a reply times out or cannot be parsed."""
 
     before_closing: Callable[[Any], None] | None
-    """Gets the channel while its socket is still open, and its calls have not failed yet."""
+    """A callback that receives the channel just before its socket is closed and its pending calls fail."""
 
     @property
     def server(self) -> str:
-        """For messages, such as ``mysql at 127.0.0.1:3306``."""
+        """The server's name for error messages, such as ``mysql at 127.0.0.1:3306``."""
 
     @property
     def is_open(self) -> bool: ...
     def close(self) -> None:
-        """Close it at once. Its calls fail."""
+        """Close the connection immediately, and fail its pending calls."""
 
 @final
 class Outbox:
-    """Holds the statements of one pass of an event loop, and sends them together. Only channels use it."""
+    """Collects the SQL statements of one event loop iteration and sends them together. Internal to channels."""
 
 class Rows(list[tuple[Any, ...]]):
-    """The rows of a statement. ``changed`` counts those that it has inserted, updated or deleted."""
+    """The rows that an SQL statement returned. ``changed`` is the number of rows inserted, updated or deleted."""
 
     changed: int
     _bytes_written: int
 
 @final
 class Guard:
-    """Belongs to the statements of one transaction. After a ``failure``, none of them is sent any more: the server may
-    have ended the transaction, and each would commit by itself."""
+    """Stops a transaction from sending more statements after one has failed.
+
+    The server may have ended the transaction at the ``failure``, and each later statement would then autocommit.
+    """
 
     failure: BaseException | None
     @property
     def statement(self) -> SqlStatement:
-        """The one that has failed."""
+        """The statement that failed."""
 
 @final
 class SqlStatement:
-    """``id`` is the same for the same text, or 0 for a statement that is never prepared. ``order`` has the index of the
-    value for each parameter. ``returns_changed`` says that the rows of its result are those that it has changed.
-    ``plain_value`` converts a value of a rare type, or raises ``TypeError``.
+    """A parsed SQL statement that can be executed with different values.
 
-    ``types`` is a ``MarkTypes`` for PostgreSQL, and ``origins`` has the mark in it for each parameter. ``shapes`` is a
-    ``Shapes`` if some values need another text. PostgreSQL does not keep a statement that ``is_uncached``."""
+    ``id`` identifies the text in the cache of prepared statements; 0 means never prepare it. ``order`` has the index of
+    the value for each parameter. ``returns_changed`` means that the result rows are the changed rows. ``plain_value``
+    converts a value of an uncommon type, or raises ``TypeError``.
+
+    ``types`` is a ``MarkTypes`` for PostgreSQL, and ``origins`` maps each parameter to its placeholder there.
+    ``shapes`` is a ``Shapes`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL does not keep
+    the prepared statement.
+    """
 
     restarts_transaction: bool
-    """Whether it commits a transaction and begins the next one at once. No reply shows that."""
+    """Whether the statement commits the transaction and immediately begins another. The reply does not show this."""
     only_counts_rows: bool
-    """Whether each row of its result is an empty tuple, because the caller reads no values."""
+    """Whether result rows are returned as empty tuples, because the caller only counts them."""
 
     @property
     def types(self) -> Any: ...
@@ -93,19 +102,23 @@ class SqlStatement:
 
 @final
 class Request:
+    """One execution of an SQL statement. Await it to get the rows."""
     def __await__(self) -> Generator[Any, None, Rows]: ...
     def fail(self, error: BaseException) -> None:
-        """End a call that was not sent."""
+        """Fail a request that has not been sent."""
 
 @final
 class SqlChannel(Channel):
-    """Sends one statement at a time, in the order of ``submit``. ``errors`` makes the exceptions; see
-    ``databases/sql/channels.py``."""
+    """A connection to an SQL server that executes one statement at a time, in the order of ``submit``.
+
+    ``errors`` creates the exceptions; see ``databases/sql/channels.py``.
+    """
 
     has_committed: bool
-    """Set when a statement may have changed something for good."""
+    """Whether a statement on this connection may have committed a change."""
     has_prepared: bool
-    """Set by the caller of ``prepare``, so that later phases skip this connection."""
+    """Whether statements were already prepared on this connection, so that later phases skip it. Set by the caller of
+    ``prepare``."""
 
     def __init__(
         self,
@@ -125,16 +138,20 @@ class SqlChannel(Channel):
     def is_in_transaction(self) -> bool: ...
     def submit(self, request: Request) -> None: ...
     def prepare(self, statement: SqlStatement, values: tuple[object, ...], seconds: float) -> Awaitable[object]:
-        """Look up the types for such values, and prepare the statement if the cache has room. Nothing is executed."""
+        """Prepare a statement without executing it, unless the statement cache is full.
+
+        The parameter types are looked up for the example ``values``.
+        """
 
     def leave(self) -> None:
-        """Say goodbye, and close."""
+        """Send the protocol's termination message, and close the connection."""
 
 class SqlSender:
-    """The native base class of ``SqlSession``, with what every operation does.
+    """The native base class of ``SqlSession``: the fast path for sending an operation's statements.
 
-    If the pool has no idle connection, it passes the statement to the subclass's ``_connect_for(request)``. It also
-    calls ``_stop_connecting()`` and ``_refuse_open_transaction()``, and makes objects of ``_transaction_class``."""
+    If the pool has no idle connection, it calls the subclass's ``_connect_for(request)``. The subclass also provides
+    ``_stop_connecting()``, ``_refuse_open_transaction()`` and ``_transaction_class``.
+    """
 
     sessions: Any
     guard: Guard | None
@@ -145,10 +162,10 @@ class SqlSender:
 
     def __init__(self, sessions: object) -> None: ...
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        """Raises ``TypeError`` for wrong values."""
+        """Execute an SQL statement. Raises ``TypeError`` if the number or the types of the values are wrong."""
 
     def submit(self, statement: SqlStatement, values: Sequence[object]) -> Awaitable[Rows]:
-        """Like ``sql``, for a statement that is prepared already."""
+        """Execute an SQL statement that is already parsed."""
 
     def begin(
         self,
@@ -161,13 +178,14 @@ class SqlSender:
     def check_ended(self) -> None: ...
     def release(self) -> None: ...
     def _let_go(self) -> SqlChannel | None:
-        """Stop using the connection, and return it if another session can use it."""
+        """Detach the connection from this session. Return the connection if it can be reused."""
 
 class TransactionSender(SqlSender):
-    """The native base class of ``SqlTransaction``. It borrows the connection of ``outer`` until it is released.
+    """The native base class of ``SqlTransaction``. It borrows the connection of the session ``outer`` until released.
 
-    Unless a plain ``BEGIN`` is right, it sends the subclass's ``_begin_statements()``, which may raise instead. If it
-    has sent no statement, or has ended, ``commit`` is the subclass's ``_commit_without_statements()``."""
+    If a plain ``BEGIN`` is not enough, it sends the subclass's ``_begin_statements()``, which may raise. If the
+    transaction is empty or has ended, ``commit`` calls the subclass's ``_commit_without_statements()``.
+    """
 
     isolation: str
     is_pessimistic: bool
@@ -176,35 +194,35 @@ class TransactionSender(SqlSender):
     _on_keys: Transaction | None
     _has_begun: bool
     _has_restarted: bool
-    """Whether one of the user's statements has committed those before it."""
+    """Whether one of the user's statements has implicitly committed the earlier statements."""
 
     def __init__(self, outer: SqlSender, isolation: str) -> None: ...
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]: ...
     def release(self) -> None: ...
     def commit(self) -> Awaitable[object]:
-        """If that succeeds, the transaction is released."""
+        """Commit the transaction, and release its connection if the commit succeeds."""
 
     def _ensure_begun(self) -> None:
-        """Raises if the transaction can have no statement."""
+        """Begin the transaction on the server if necessary. Raises if the transaction cannot accept statements."""
 
     def _steer(self, text: str) -> Awaitable[Rows]:
-        """Send a statement that is not the user's, such as ``ROLLBACK``."""
+        """Send an internal transaction control statement, such as ``ROLLBACK``."""
 
 class Insert:
-    """A text whose rows can wait. It is the native base class of ``PlainInsert``."""
+    """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of ``PlainInsert``."""
 
     marks: int
     row_bytes: int
     table: str | None
-    """``None`` unless its rows may change places with those of other tables."""
+    """The target table, or ``None`` if the rows must not be reordered with rows for other tables."""
     follows: frozenset[str] | None
-    """The tables whose rows it never overtakes."""
+    """The tables whose earlier rows must be sent before the rows of this insert."""
     knows_table: bool
-    """Whether the server was asked about the table. Until then, ``try_add`` accepts no row."""
+    """Whether the table's definition was fetched from the server. Until then, ``try_add`` accepts no row."""
 
 @final
 class Batch:
-    """Rows of one insert, with all their values in one list."""
+    """Buffered rows of one ``INSERT`` statement, with all their values in one flat list."""
 
     insert: Any
     values: list[object]
@@ -212,64 +230,75 @@ class Batch:
 
 @final
 class WaitingRows:
-    """The rows that a block has not sent yet."""
+    """Buffers the rows that a load inserts, so that they can be sent in bulk."""
 
     def __init__(self, inserts: dict[str, Any], most_bytes: int) -> None: ...
     @property
     def of_record(self) -> list[tuple[Any, tuple[object, ...]]]:
-        """The inserts and rows of the current record, which are in no batch yet. The caller may change the list."""
+        """The current record's (insert, values) pairs, which are not in a batch yet. The caller may change the list."""
 
     @property
     def is_full(self) -> bool: ...
     def try_add(self, text: str, values: tuple[object, ...]) -> int | None:
-        """Add a usual row of one of the ``inserts``, and return its size. Otherwise return ``None``."""
+        """Buffer a row on the fast path, and return its size.
+
+        Return ``None`` if the statement is not in ``inserts``, a value has an uncommon type, or the buffer is full.
+        """
 
     def add(self, insert: Insert, values: tuple[object, ...], size: int) -> None:
-        """Add a row to the current record."""
+        """Buffer a row of the record that is being loaded."""
 
     def close(self) -> None:
-        """Free the batches, and let ``try_add`` accept no more rows."""
+        """Discard the buffered batches, and make ``try_add`` reject further rows."""
 
     def end_record(self) -> None:
         """Put the rows of the current record into batches."""
 
     def take_batches(self) -> list[Batch]:
-        """All batches, in the order in which they must be sent."""
+        """Remove and return all batches, in the order in which they must be sent."""
 
 def insert_text(batch: Batch, first: int, single: SqlStatement, head: bytes, max_bytes: int) -> tuple[bytes, int]:
-    """MySQL's multi-row ``INSERT`` from the row ``first`` on, and its number of rows. It ends before a row that does
-    not fit or has no literals. ``single`` inserts one row, and ``head`` is its text before that row."""
+    """Build a multi-row MySQL ``INSERT`` that starts at row ``first``. Return its text and its number of rows.
+
+    It stops before a row that exceeds ``max_bytes`` or cannot be written as literals. ``single`` is the single-row
+    statement, and ``head`` is its text before the row's values.
+    """
 
 def copy_data(batch: Batch, fields: list[tuple[int, object, Any]]) -> bytes | None:
-    """The rows in the text format of PostgreSQL's ``COPY``, or ``None`` if a value has no writer. A field is a mark or
-    -1, the constant for that case, and the writers by the types of values."""
+    """Encode the rows in the text format of PostgreSQL's ``COPY``. Return ``None`` if a value cannot be encoded.
+
+    Each of the ``fields`` is (placeholder index or -1, the constant to use for -1, encoders by value type).
+    """
 
 def command_word(word: object) -> bytes:
-    """A word of a command as Redis gets it. Raises ``TypeError`` unless it is a text, bytes or a number."""
+    """Encode one argument of a Redis command. Raises ``TypeError`` unless it is a string, bytes or a number."""
 
 def packed_command(words: Iterable[object]) -> bytes:
-    """A command in the protocol of Redis. Raises ``TypeError`` as ``command_word`` does."""
+    """Encode a command in the Redis protocol. Raises ``TypeError`` as ``command_word`` does."""
 
 @final
 class Exchange:
-    """Commands that were asked together. Awaiting it gives one reply for each, or raises if the connection is lost."""
+    """Redis commands that are sent together. Awaiting it returns their replies, or raises if the connection is lost."""
 
     def __await__(self) -> Generator[Any, None, list[Any]]: ...
     @property
     def has_errors(self) -> bool:
-        """Whether an error is among the replies, or inside of one."""
+        """Whether any reply is an error or contains a nested error."""
 
     @property
     def bytes_read(self) -> int:
-        """Of all texts in the replies."""
+        """The total size of the strings in the replies."""
 
 @final
 class RedisChannel(Channel):
-    """Sends what is asked in one turn of the event loop with one write. The replies to one exchange may take
-    ``seconds`` and have ``most_bytes``. ``errors`` makes the exceptions; see ``databases/redis/channels.py``."""
+    """A Redis connection that pipelines all commands of one event loop iteration in one write.
+
+    ``seconds`` is the timeout of a request, and ``most_bytes`` limits the size of its replies. ``errors`` creates the
+    exceptions; see ``databases/redis/channels.py``.
+    """
 
     def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, most_bytes: int, errors: Any) -> None: ...
     def ask(self, commands: bytes, count: int) -> Exchange:
-        """``commands`` are ``count`` packed commands, at least one."""
+        """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""
 
     def close_when_answered(self) -> None: ...

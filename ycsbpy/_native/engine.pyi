@@ -1,7 +1,7 @@
-"""The native engines: they run one phase of a workload, on threads that do not need the GIL.
+"""The native engines, which run one phase of a workload on threads that do not need the GIL.
 
-The engine for TiKV does not connect to PD. The caller must take ``questions`` and answer them with PD's help until the
-phase is over. The engine for other servers does not connect at all. The caller must ``add`` its connections.
+The TiKV engine does not query PD for routing. Until the phase ends, the caller must poll ``Engine.questions`` and fetch
+the results from PD. The engine for other servers opens no connections; the caller must ``add`` them.
 """
 
 from collections.abc import Callable, Sequence
@@ -18,7 +18,7 @@ HAS_TLS: bool
 
 @final
 class OperationQueue:
-    """Operations that Python has drawn for one engine. Only one thread may call these methods."""
+    """A queue that passes operations generated in Python to a native engine. Only one thread may call its methods."""
 
     def __init__(
         self,
@@ -31,8 +31,11 @@ class OperationQueue:
         has_ttls: bool,
         due_ns: Callable[[int], int] | None,
     ) -> None:
-        """With ``has_ttls``, the ``key_number`` of an insert is its time to live. ``due_ns`` says when an operation is
-        due, instead of the engine's schedule."""
+        """Create an empty queue.
+
+        With ``has_ttls``, the ``key_number`` of an insert is its time to live. ``due_ns`` returns each operation's
+        scheduled start, and replaces the engine's schedule.
+        """
 
     @property
     def count(self) -> int:
@@ -40,52 +43,59 @@ class OperationQueue:
 
     @property
     def obstacle(self) -> str:
-        """Why the next operation was not added, such as "has a key that is no text". No other one may follow it."""
+        """Why the engine cannot run the next operation, such as "has a key that is no text".
+
+        Once this is set, no more operations may be added.
+        """
 
     @property
     def refused(self) -> Any:
-        """That operation."""
+        """The operation that was not added because the engine cannot run it."""
 
     def draw_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
-        """Add what ``draw`` returns for the first of these numbers, for about a millisecond or up to 64 KiB. A batch is
-        a list of operations. Raises what ``draw`` raises; the operations before it stay."""
+        """Generate operations with ``draw`` for the leading ``numbers``, for about a millisecond or up to 64 KiB.
+
+        A batch is a list of operations. If ``draw`` raises, the exception propagates and earlier operations are kept.
+        """
 
     def put_block(self) -> int:
-        """Give the added operations to the engine. Return since when a client has waited for them; 0 if none has."""
+        """Hand the added operations to the engine. Return when a client began to wait for them, or 0 if none waits."""
 
     def close(self) -> None:
-        """Let the clients end after the last operation."""
+        """Signal that no more operations follow, so that the clients stop after the last one."""
 
     def is_full(self) -> bool:
-        """Whether it has ``most_bytes``. If so, ``room_fd`` becomes readable when a quarter of them is free again."""
+        """Return whether the queue is at its size limit. If so, ``room_fd`` becomes readable once a quarter is free."""
 
     def room_fd(self) -> int: ...
     def is_used_up(self) -> bool:
-        """Whether a client has asked for an operation after the last one."""
+        """Return whether a client has requested an operation beyond the last one."""
 
     def key_waits(self) -> int:
-        """How many operations could have begun, but had to wait for an earlier one on their key."""
+        """Return how many operations were delayed by an earlier operation on the same key."""
 
 class PhaseEngine:
-    """What the engines for all databases have. Times are nanoseconds of ``time.monotonic_ns()``. Only TiKV has stores;
-    for other databases, the methods about them return nothing.
+    """The base class of the native engines, which run one phase of a workload.
 
-    Their ``general`` arguments are ``threads``, ``clients`` and these:
+    Times are nanoseconds of ``time.monotonic_ns()``. Only TiKV has stores; for other databases, the methods about
+    stores return empty results.
+
+    The ``general`` arguments of the subclasses are ``threads``, ``clients`` and these:
 
     - ``domain``: one of the ``DOMAIN_...`` constants of ``ycsbpy._native.workload``.
     - ``count``: number of operations; ``None``: unlimited.
-    - ``shard``: (index, number) of this engine, if several share the phase. The other numbers are those of the whole.
+    - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
     - ``schedule``: when operations are due; ``None``: as fast as possible.
     - ``catch_up``: what happens to operations that are more than ``LATE_NS`` late: one of the ``CATCH_UP_...``
       constants of ``ycsbpy._native.workload``.
-    - ``timeout_ns``: time limit for an operation.
+    - ``timeout_ns``: timeout of an operation.
     - ``samples``: receives a sample of each operation. Threads wait while it is full. With ``samples_inner``, it also
       receives the reads and updates inside read-modify-writes.
     - ``batch_size``: rows per operation. If it is more than 1, ``count`` refers to rows, and the results to operations.
-    All rows have the kind of the first one. The last operation may have fewer rows.
+      All rows have the kind of the first one. The last operation may have fewer rows.
     - ``recorded_as``: for each kind of operation, the number under which it is recorded.
-    - ``absent_as``: the same for a single read of an absent key.
-    - ``backoff_ns``: the pauses before the retries of an operation; the last one repeats. Empty for no retries.
+    - ``absent_as``: the number under which a single read of an absent key is recorded.
+    - ``backoff_ns``: the delays before the retries of an operation; the last one repeats. Empty for no retries.
     - ``transient``, ``transient_from_start``: the errors to retry (``ycsbpy.drivers.transient_errors``).
     """
 
@@ -104,20 +114,21 @@ class PhaseEngine:
         """Wait for the threads to end."""
 
     def totals(self) -> dict[str, int | str]:
-        """Sums over all threads: operations ``begun``, those ``dropped`` because they were late, ``requests`` sent,
-        operations ``recorded``, ``errors``, and data integrity ``violations`` with the first ``violation``. Also
-        ``ended_ns``, the end of the last operation, and ``worst_lag_ns``, the longest delay of a start after its
-        intended time."""
+        """Return the counters of all threads combined.
+
+        The keys are: operations ``begun``, operations ``dropped`` for being late, ``requests`` sent, operations
+        ``recorded``, ``errors``, data integrity ``violations``, the first ``violation``, ``ended_ns`` (the end of the
+        last operation) and ``worst_lag_ns`` (the longest delay of a scheduled start).
+        """
 
     def loads(self) -> list[tuple[int, int, int]]:
-        """For each thread, in nanoseconds: its lifetime, its CPU time, and the time that it waited for a CPU. Available
-        when the thread has ended."""
+        """Return (lifetime, CPU time, time waiting for a CPU) in nanoseconds for each thread, once it has ended."""
 
     def errors(self) -> list[tuple[int, int, str, int, str]]:
-        """Errors as (kind, outcome, name, count, example message)."""
+        """Return the errors as (operation kind, outcome, name, count, example message)."""
 
     def attempts(self) -> dict[str, int]:
-        """Number of failed attempts by the name of their error, including those that were retried."""
+        """Return the number of failed attempts by error name, including attempts that were retried."""
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]: ...
     def addresses(self) -> dict[int, str]: ...
@@ -129,7 +140,7 @@ class PhaseEngine:
         have all kinds of operations."""
 
     def merge_inner_into(self, recorder: Recorder) -> None:
-        """Like ``merge_into``, for the reads and updates inside read-modify-writes."""
+        """Move the latencies of the reads and updates inside read-modify-writes into a recorder."""
 
     @property
     def running(self) -> bool: ...
@@ -139,8 +150,10 @@ class PhaseEngine:
 
 @final
 class Engine(PhaseEngine):
-    """Runs one phase on TiKV with operations from ``source``. If that is a ``Caller``, one thread serves its calls
-    until ``stop``; then the clients are in Python, and the engine must have no key range.
+    """Runs one phase on TiKV with operations from ``source``.
+
+    If ``source`` is a ``Caller``, the clients run in Python and one thread serves their calls until ``stop``. The
+    engine must then have no key range.
 
     - ``threads``: maximum number of threads. There are fewer if a thread would have less than ``clients_per_store``
       clients for each store.
@@ -155,9 +168,9 @@ class Engine(PhaseEngine):
     - ``strict``: stamps and logs the writes and checks the reads, for ``dataintegrity=strict``.
     - ``tls``: the contents of the files ``tikv.ca``, ``tikv.cert`` and ``tikv.key``. Without the first, TLS is off.
       Without the second, no client certificate is sent.
-    - ``transactions``: ``None`` for raw commands. Otherwise, each operation or batch is one transaction, with these
-      settings: whether one-phase commit and async commit are allowed, and how often a transaction is repeated after a
-      write conflict. The caller must then also call ``set_pd_leader``, and answer each ``lock_question``.
+    - ``transactions``: ``None`` for raw commands, or (allow one-phase commit, allow async commit, maximum retries after
+      write conflicts) to run each operation or batch as a transaction. The caller must then also call ``set_pd_leader``
+      and poll ``lock_question``.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
     certificate is invalid, or if TLS is needed and ``HAS_TLS`` is false.
@@ -193,27 +206,34 @@ class Engine(PhaseEngine):
         """Set the address of a store. An empty address removes it."""
 
     def stores_without_address(self) -> list[int]:
-        """Stores that lead Regions but whose address is unknown."""
+        """Return the ids of the stores that lead Regions but whose address is unknown."""
 
     def questions(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
-        """Questions that the caller must ask PD: sorted key ranges whose Regions are needed, stores whose addresses may
-        have changed, and whether the leader of PD must be looked up again, because it gives no timestamps. Waits up to
-        ``wait_ns`` for the first question. When the phase is over, returns immediately, without questions."""
+        """Return the routing information that the engine needs from PD, waiting up to ``wait_ns`` for a request.
+
+        The result is (sorted key ranges whose Regions are needed, stores whose addresses may have changed, whether to
+        look up PD's leader again because timestamps fail). After the phase, an empty result is returned at once.
+        """
 
     def answered(self, problem: str = "") -> None:
-        """Tell the engine that the caller has handled the last ``questions`` with ``learn``, ``set_address`` and
-        ``set_pd_leader``. ``problem`` says why PD could not answer, or is empty."""
+        """Notify the engine that its last PD queries are complete.
+
+        Pass the results to ``Engine.learn``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the error
+        message if PD did not respond.
+        """
 
     def set_pd_leader(self, address: str, cluster_id: int) -> None:
-        """Set the member of PD that gives out timestamps."""
+        """Set the PD member from which timestamps are requested."""
 
     def lock_question(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
-        """The next question about a transaction, or ``None`` after ``wait_ns`` or when the phase is over. It has a
-        ticket for the answer and the arguments for a ``LockResolver``: the start timestamp, and either the lock and
-        whether it is in the way of a write, or an empty lock, the primary and all keys. The last value is the time of
-        ``time.monotonic_ns()`` until which the operation waits."""
+        """Return the engine's next request to resolve a lock or a transaction's outcome.
+
+        Return ``None`` after ``wait_ns``, or when the phase is over. The tuple is (ticket for the result, start
+        timestamp, lock, whether the lock blocks a write, primary key, all keys, deadline in ``time.monotonic_ns()``).
+        The primary and the keys are set only if the lock is empty. The values are arguments for a ``LockResolver``.
+        """
 
     def lock_answered(
         self,
@@ -224,60 +244,74 @@ class Engine(PhaseEngine):
         commit_ts: int = 0,
         problem: str = "",
     ) -> None:
-        """Answer a ``lock_question``. ``state`` is a ``LockState``, or ``None`` if the answer was not found out; then
-        ``problem`` says why. If the question had no lock, any ``state`` means that it was settled with this
-        ``commit_ts``."""
+        """Report the result of a request from ``lock_question`` to the engine.
+
+        ``state`` is a ``LockState``, or ``None`` if resolving failed with the error ``problem``. If the request had no
+        lock, any ``state`` means that the transaction was resolved with this ``commit_ts``.
+        """
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]:
-        """Stores that have not responded for at least a second, as (id, address, since, operations). ``since`` is the
-        time from which requests or connections have failed. ``operations`` have waited for the store since then."""
+        """Return the stores that have not responded for at least a second.
+
+        Each is (id, address, time of the first failure, number of operations that have waited for it since then).
+        """
 
     def addresses(self) -> dict[int, str]:
-        """The addresses of the stores that lead Regions, by their id."""
+        """Return the addresses of the stores that lead Regions, by store id."""
 
     def take_store_counts(self) -> list[tuple[int, bytes, int]]:
-        """What each store answered since the last call: its id, the service times of successful requests as packed
-        ``CoarseCounts``, and the number of failed requests."""
+        """Return and reset the request statistics of each store.
+
+        Each entry is (store id, service times as packed ``CoarseCounts``, number of failed requests).
+        """
 
     def take_times(self) -> list[tuple[int, str, int]]:
-        """Where the time went since the last call: kind of operation, name and sum (``ext/tikv/worker/time_sums.hpp``).
-        Rows with the same kind and name must be added."""
+        """Return and reset the latency breakdown, as (operation kind, component name, sum).
+
+        Rows with the same kind and name must be added. See ``ext/tikv/worker/time_sums.hpp``.
+        """
 
     def take_keys(self) -> list[tuple[bytes, int, int]]:
-        """A uniform sample of at most 256 requests since the last call: first key, Region and store."""
+        """Return a uniform sample of at most 256 requests since the last call, as (first key, Region id, store id)."""
 
 @final
 class Tls:
-    """``ca``, ``cert`` and ``key`` are the contents of PEM files, or empty. ``ca_folder`` has further authorities.
-    ``check`` is ``nothing``, ``issuer`` or ``name``. Raises ``RuntimeError``."""
+    """A TLS context for native connections. Raises ``RuntimeError`` if it cannot be set up.
+
+    ``ca``, ``cert`` and ``key`` are the contents of PEM files, or empty. ``ca_folder`` has further CA certificates.
+    ``check`` selects what to verify: ``nothing``, ``issuer`` or ``name``.
+    """
 
     def __init__(self, *, ca: bytes, ca_folder: bytes, cert: bytes, key: bytes, check: str, http2: bool) -> None: ...
 
 @final
 class Wire:
-    """Owns a connected socket that does not block. No method waits. They raise ``RuntimeError`` if it is lost."""
+    """Owns a connected, non-blocking socket with optional TLS. Methods raise ``RuntimeError`` if it disconnects."""
 
     def __init__(self, fd: int) -> None: ...
     def start_tls(self, tls: Tls, host: str) -> None: ...
     def handshake(self) -> bool:
-        """Continue the handshake, and return whether it is done."""
+        """Continue the TLS handshake, and return whether it is done."""
 
     def read(self, count: int) -> bytes:
-        """At most ``count`` bytes; none if none have arrived."""
+        """Read up to ``count`` bytes without blocking. The result is empty if no data has arrived."""
 
     def write(self, data: bytes) -> int:
-        """Returns how many bytes were taken."""
+        """Write without blocking, and return the number of bytes accepted."""
 
     def has_unsent(self) -> bool: ...
     def peer_certificate(self) -> bytes:
-        """The server's certificate in DER; empty without TLS."""
+        """Return the server's certificate in DER format; empty without TLS."""
 
     def close(self) -> None: ...
 
 @final
 class ServerEngine(PhaseEngine):
-    """Runs one phase with a codec of ``ext/servers/worker/codecs.cpp``. The threads call ``answer`` with the codec's
-    questions. A connection is closed if a message has more than ``longest_message`` bytes."""
+    """Runs one phase on a database other than TiKV, with a protocol codec from ``ext/servers/worker/codecs.cpp``.
+
+    The codec calls ``answer`` from the engine's threads when it needs information from Python. A connection is closed
+    if a message exceeds ``longest_message`` bytes.
+    """
 
     def __init__(
         self,
@@ -289,24 +323,28 @@ class ServerEngine(PhaseEngine):
         **general: Any,
     ) -> None: ...
     def add(self, thread: int, pool: int, ticket: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:
-        """Give a connection to a thread. ``ticket`` names it in ``take_lost``."""
+        """Hand a connection to an engine thread. ``take_lost`` returns ``ticket`` if the connection is lost."""
 
     def lost_fd(self) -> int:
-        """Becomes readable when a connection is lost."""
+        """Return a file descriptor that becomes readable when a connection is lost."""
 
     def take_lost(self) -> list[int]: ...
     def take_unanswered(self) -> list[tuple[int, int]]:
-        """The ticket and the socket (or -1) of each connection that was closed without the answer to a call. The caller
-        must close the socket. A connection is here before it is in ``take_lost``, and also after a forced stop."""
+        """Return (ticket, socket or -1) for each connection that was closed with a request still in flight.
+
+        The caller must close the socket. A connection appears here before it appears in ``take_lost``, and also after a
+        forced stop.
+        """
 
     def set_problem(self, pool: int, problem: str) -> None:
-        """Why no connection of a pool can be made, for the errors of calls that wait in vain; empty if one can."""
+        """Set the reason why a pool cannot connect, to be reported by calls that time out. Empty clears it."""
 
     def tell(self, news: Sequence[bytes | str | int]) -> None:
-        """Pass news to the codec of each thread."""
+        """Send a message to the protocol codec of every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:
-        """The fields of ``ext/servers/worker/statement_counts.hpp``, for each thread and statement of a scenario."""
+        """Return the counters for each thread and scenario statement; see
+        ``ext/servers/worker/statement_counts.hpp``."""
 
     def disconnect(self) -> None:
         """Close all connections. No thread may be running."""

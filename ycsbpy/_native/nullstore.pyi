@@ -1,4 +1,4 @@
-"""Stores that keep no data and respond immediately, for measuring clients."""
+"""Fake TiKV stores that keep no data and respond immediately, for benchmarking clients."""
 
 from typing import final
 

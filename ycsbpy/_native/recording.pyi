@@ -38,17 +38,17 @@ class LatencyCounts:
         bucket."""
 
     def sparse(self) -> bytes:
-        """Return the counters that are not 0, for ``add_sparse`` on a machine with the same byte order."""
+        """Serialise the non-zero counters, for ``add_sparse`` on a machine with the same byte order."""
 
     def coarse(self) -> CoarseCounts:
-        """Return the same latencies with fewer counters."""
+        """Return a copy of the histogram with fewer, wider buckets."""
 
     def value_at_percentile(self, percentile: float) -> int:
         """The upper end of the bucket that contains the percentile, like HdrHistogram; 0 if the histogram is empty.
         Raises ``ValueError`` if `percentile` is not from 0 to 100."""
 
     def at_or_below(self, value_ns: int) -> int:
-        """The number of latencies up to `value_ns`, including those in the same bucket."""
+        """Count the latencies up to `value_ns`, including those in the same bucket."""
 
     @property
     def total(self) -> int: ...
@@ -56,7 +56,7 @@ class LatencyCounts:
     def sum_ns(self) -> int: ...
     @property
     def min_ns(self) -> int:
-        """0 if empty."""
+        """The lowest latency, or 0 if the histogram is empty."""
 
     @property
     def max_ns(self) -> int: ...
@@ -89,18 +89,18 @@ class CoarseCounts:
         empty."""
 
     def at_or_below(self, value_ns: int) -> int:
-        """Count the latencies at or below this one, interpolated within its counter."""
+        """Count the latencies up to ``value_ns``, interpolating within its bucket."""
 
     def encode(self) -> str:
         """Return the histogram as a short text (base64)."""
 
     @staticmethod
     def decode(text: str) -> CoarseCounts:
-        """The reverse of ``encode``. Raises ``ValueError`` for other text."""
+        """Parse a histogram from the output of ``encode``. Raises ``ValueError`` for other text."""
 
     @staticmethod
     def unpack(packed_counts: bytes) -> CoarseCounts:
-        """Like ``decode``, for the bytes that the text encodes."""
+        """Create a histogram from its binary encoding (without base64). Raises ``ValueError`` if that is invalid."""
 
 @final
 class SampleQueue:
@@ -110,18 +110,23 @@ class SampleQueue:
     """
 
     def __init__(self, names: Sequence[Sequence[tuple[str, str, bool]]], *, wide: bool, totals: bool) -> None:
-        """``names[kind][outcome]`` is (text of the first column, text of the outcome column, whether the operation
-        belongs to the total). If the first text is empty, the samples are omitted. ``wide`` adds columns for the
-        response time and the outcome. ``totals`` repeats each line that belongs to the total under the name
-        ``TOTAL``."""
+        """Create a queue with the given CSV format.
+
+        ``names[kind][outcome]`` is (operation name, outcome name, whether the operation counts in the total). Samples
+        with an empty operation name are omitted. ``wide`` adds columns for the response time and the outcome.
+        ``totals`` repeats each line that counts in the total under the name ``TOTAL``.
+        """
 
     def begin(self, offset_ns: int, *, paced: bool) -> None:
-        """Call this before anything is recorded. ``offset_ns`` is the difference between the wall clock and the
-        recorder's clock. ``paced`` tells whether operations have intended start times."""
+        """Configure the timestamps of the CSV lines. Call this before anything is recorded.
+
+        ``offset_ns`` is the wall clock minus the recorder's clock. ``paced`` is whether operations have scheduled start
+        times.
+        """
 
     @property
     def header(self) -> str:
-        """The file's first line."""
+        """The header line of the CSV file."""
 
     def take(self, wait_ns: int) -> bytes | None:
         """Take all samples as CSV lines. Waits up to ``wait_ns`` for enough of them. Returns ``None`` if the queue is
@@ -132,7 +137,7 @@ class SampleQueue:
 
     @property
     def held_up_ns(self) -> int:
-        """Total time that recorders have waited for the writer."""
+        """The total time for which recorders were blocked because the queue was full."""
 
 @final
 class Recorder:

@@ -1,14 +1,14 @@
-"""Everything that defines a workload natively: the operations, when they are due, and checks of the data.
+"""The native parts of a workload: generating operations, scheduling them, and verifying data.
 
-`OperationSource` draws the operations of YCSB workloads (C++: ``ext/common/generators``; definition: ``drawing.md``
-there). `Schedule` knows when each one is due (``ext/common/pacing``). `StrictData` checks that no write was lost
-(``ext/common/integrity``).
+`OperationSource` generates the operations of YCSB workloads (C++: ``ext/common/generators``; specified in
+``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `StrictData` checks that no
+write was lost (``ext/common/integrity``).
 
-`Turns`, `ClientLoop`, `StepSource`, `StepCall` and `DbCalls` are the path of an operation whose client is a coroutine.
-Each has a subclass in Python for what is rare.
+`Turns`, `ClientLoop`, `StepSource`, `StepCall` and `DbCalls` are the fast path of clients that run as coroutines. Each
+has a Python subclass for the uncommon cases.
 
-This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an
-`OperationSource`, made with `clone()`. Copies share the state of inserts and deletes.
+This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an `OperationSource`,
+made with `clone()`. Copies share the state of inserts and deletes.
 """
 
 import builtins
@@ -51,14 +51,17 @@ class Operation:
     scan_length: int
 
 ABSENT: Final[int]
-"""Added to `key_number` if a read asks for the absent key next to that record."""
+"""A flag in `key_number` for a read that deliberately requests a nonexistent key next to that record."""
 DOMAIN_LOAD: Final[int]
 DOMAIN_RUN: Final[int]
 DOMAIN_WARMUP: Final[int]
 
 @final
 class OperationSource:
-    """Draws operations. Raises ``ValueError`` if the parameters are inconsistent; callers should check them before."""
+    """Generates the operations of a YCSB workload from a seed.
+
+    Raises ``ValueError`` if the parameters are inconsistent; callers should validate them first.
+    """
 
     def __init__(
         self,
@@ -87,30 +90,35 @@ class OperationSource:
         keylengthdistribution: str = "uniform",
         **numbers: float,
     ) -> None:
-        """Names and meanings are those of the properties, with these differences:
+        """Create a generator. The arguments are the workload properties of the same names, with these differences:
 
         - `proportions` has one number for each `OpKind`, in the same order.
         - `fieldlengthhistogram` has the counts of the buckets. It is empty unless the distribution is ``histogram``.
         - `insertorder` may also be ``hashed-big-endian``, which is the same as ``hashed`` in go-ycsb.
-        - `firstinsert` is the first record that the run inserts. If it is less than `recordcount`, that is used.
-        - `gaps` are records from `insertstart` on that a run leaves out, in order. They do not count in `insertcount`.
-        - `shard` of `shards` is the part of the run for which operations are drawn. It determines the keys of inserts.
-        - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which are not those of Java YCSB.
+        - `firstinsert` is the first record that the run inserts. It is raised to `recordcount` if it is lower.
+        - `gaps` are sorted record ranges from `insertstart` on that a run skips. They do not count in `insertcount`.
+        - `shard` of `shards` is the part of the run to generate. It determines the keys of inserts.
+        - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which differ from Java YCSB's.
         - `numbers` has all fields of `WorkloadNumbers` (`ext/common/generators/workload_spec.hpp`).
         """
 
     def clone(self) -> OperationSource: ...
     def seed_values(self, seed: int) -> None:
-        """Give values other random bytes, and change nothing else. At first, this seed is 0. Clones inherit it."""
+        """Set a separate seed that affects only the bytes of values. The default is 0, and clones inherit it."""
 
     def draw(self, domain: int, number: int) -> Operation:
-        """Draw operation `number` of a domain. Inserts and deletes in the run and the warm-up take their keys from
-        shared counters, so drawing the same operation again gives another key. Raises ``ValueError`` if the domain is
-        unknown."""
+        """Generate operation `number` of the phase `domain` (load, run or warm-up).
+
+        Inserts and deletes in the run and the warm-up take their keys from shared counters, so generating the same
+        operation again gives another key. Raises ``ValueError`` if the domain is unknown.
+        """
 
     def draw_as(self, kind: int, domain: int, number: int) -> Operation:
-        """Draw operation `number` with the given kind instead of a random one. Used for batches, where all rows have
-        the kind of the first. Raises ``ValueError`` if the kind is unknown or a scan."""
+        """Generate operation `number` with the given kind instead of a random one.
+
+        Used for batches, where all rows have the kind of the first. Raises ``ValueError`` if the kind is unknown or a
+        scan.
+        """
 
     def acknowledge(self, key_number: int, ok: bool) -> None:
         """Report whether the insert of record `key_number` in the run or the warm-up has succeeded. Records are read
@@ -121,50 +129,56 @@ class OperationSource:
 
     @property
     def loaded(self) -> int:
-        """The number of records of the load that were all written. It stops before the first failed one."""
+        """The number of records that the load has written, up to the first failed or pending insert."""
 
     @property
     def settled_loads(self) -> int:
-        """Like `loaded`, but it also passes failed inserts: it stops before the first one that has not ended."""
+        """The number of load inserts that have finished, successfully or not, up to the first pending one."""
 
     def failed_loads(self, start: int, stop: int) -> list[range]:
-        """The inserts of the load from `start` to before `stop` that were not acknowledged. They are counted as in
-        `loaded`: from 0, and only those of this shard. Below `settled_loads`, the result is final."""
+        """Return the ranges of failed load inserts within [`start`, `stop`).
+
+        This shard's inserts are numbered from 0. Below `settled_loads`, the result is final.
+        """
 
     @property
     def settled_inserts(self) -> int:
-        """The number of this shard's inserts in the run and the warm-up before the first one that has not ended."""
+        """The number of this shard's run and warm-up inserts that have finished, up to the first pending one."""
 
     def failed_inserts(self, start: int, stop: int) -> list[range]:
-        """Like `failed_loads`, for the inserts that `settled_inserts` counts."""
+        """Return the ranges of this shard's failed run and warm-up inserts within [`start`, `stop`)."""
 
     def records_of_inserts(self, start: int, stop: int) -> list[range]:
-        """The records of these inserts, also of those that are not drawn yet."""
+        """Return the record numbers that this shard's inserts [`start`, `stop`) write, including future inserts."""
 
     @property
     def chosen_holes(self) -> int:
-        """How many operations have asked for a record whose insert had failed, because no other one was found."""
+        """The number of operations that targeted a record whose insert had failed, because no other record was
+        found."""
 
     @property
     def oldest(self) -> int:
-        """The number of the record that the next delete gets."""
+        """The number of the oldest live record, which the next delete removes."""
 
     @property
     def limit(self) -> int:
-        """End of the range of positions that can be drawn (see ``ext/common/generators/drawing.md``, section 4)."""
+        """The exclusive upper bound of the record positions that operations can choose.
+
+        See ``ext/common/generators/drawing.md``, section 4.
+        """
 
     @property
     def inserted(self) -> int:
-        """Number of inserts drawn so far."""
+        """The number of inserts generated so far."""
 
     def expected_values(self, key: bytes, fields: Sequence[str]) -> dict[str, bytes]:
-        """The values that the fields of a record must have with ``dataintegrity``."""
+        """Return the values that a record's fields must have with ``dataintegrity``."""
 
     def is_expected(self, key: bytes, field: str, value: bytes) -> bool:
-        """Whether a value is the expected one, or the one that an earlier release wrote in its place."""
+        """Return whether a field's value passes the ``dataintegrity`` check. Values from earlier releases pass too."""
 
     def key(self, record: int) -> bytes:
-        """The key of a record, without the table's prefix."""
+        """Return the key of a record, without the table's prefix."""
 
     def digest(self, domain: int, first: int, count: int, row: bool = False) -> int:
         """Draw `count` operations without creating Python objects and return a 64-bit digest of all their bytes. With
@@ -174,16 +188,21 @@ class OperationSource:
 
 @final
 class DrawSource:
-    """Makes the `Draw` of each operation of a scenario's phase. `weights` has one number for each named operation.
-    Raises ``ValueError`` if one is negative or all are 0."""
+    """Creates the random generator (`Draw`) for each operation in a phase of a scenario.
+
+    `weights` has one number for each named operation. Raises ``ValueError`` if one is negative or all are 0.
+    """
 
     def __new__(cls, seed: int, domain: int, weights: Iterable[float] = (1,)) -> DrawSource: ...
     def draw(self, number: int) -> Draw: ...
 
 @final
 class Draw:
-    """The random choices of one operation. They depend only on the seed, the phase, the operation's number and the
-    calls before. Wrong arguments raise ``TypeError`` or ``ValueError``."""
+    """The random generator of one operation.
+
+    Its results depend only on the seed, the phase, the operation's number and the earlier calls. Wrong arguments raise
+    ``TypeError`` or ``ValueError``.
+    """
 
     def __new__(cls, source: DrawSource, number: int) -> Draw: ...
     @property
@@ -192,43 +211,47 @@ class Draw:
 
     @property
     def operation(self) -> int:
-        """Which of the weighted operations this is, as an index."""
+        """The index of the scenario operation that was chosen by weight."""
 
     def restart(self) -> None:
         """Restart the random sequence, so that a retried transaction makes the same choices."""
 
     def uniform(self, n: int) -> int:
-        """An integer from 0 to n - 1, all equally often."""
+        """Return a uniformly distributed integer from 0 to n - 1."""
 
     def between(self, low: int, high: int) -> int:
-        """An integer from `low` to `high`, including both."""
+        """Return a random integer from `low` to `high`, including both."""
 
     def zipfian(self, n: int, exponent: float = 0.99, *, scattered: bool = False) -> int:
-        """An integer from 0 to n - 1 by Zipf's law. 0 is the most popular, unless the popular ones are `scattered`."""
+        """Return a Zipf-distributed integer from 0 to n - 1. 0 is the most frequent, unless `scattered` is true."""
 
     def latest(self, n: int, exponent: float = 0.99) -> int:
-        """Like `zipfian`, but n - 1 is the most popular."""
+        """Return a Zipf-distributed integer from 0 to n - 1, where n - 1 is the most frequent."""
 
     def hotspot(self, n: int, data: float = 0.2, operations: float = 0.8) -> int:
-        """An integer from 0 to n - 1. The first share `data` of them gets the share `operations` of the draws."""
+        """Return a random integer from 0 to n - 1, with a hot range at the start.
+
+        The hot range is the fraction `data` of the integers, and is chosen with the probability `operations`.
+        """
 
     def random(self) -> float:
-        """A number from 0 to less than 1."""
+        """Return a random number from 0 to less than 1."""
 
     def chance(self, probability: float) -> bool:
-        """True with this probability."""
+        """Return true with the given probability."""
 
     def choice(self, items: Sequence[_Item], weights: Iterable[float] | None = None) -> _Item:
-        """One of the items."""
+        """Return a random item, optionally chosen by `weights`."""
 
     def sample(self, n: int, count: int, exponent: float = 0) -> list[int]:
-        """`count` different integers from 0 to n - 1, unsorted. With an `exponent`, they are drawn like `zipfian`."""
+        """Return `count` distinct random integers from 0 to n - 1, unsorted. An `exponent` skews them like
+        `zipfian`."""
 
     def text(self, length: int) -> str:
-        """Random digits and letters, from A to Z in both cases."""
+        """Return a string of random ASCII digits and letters in both cases."""
 
     def bytes(self, length: int) -> builtins.bytes:
-        """Random printable characters, like the values of the core workload."""
+        """Return random printable bytes, like the values of the core workload."""
 
 def fnv64(number: int) -> int: ...
 def key_name(number: int, *, prefix: str, zeropadding: int, order: str) -> bytes: ...
@@ -246,9 +269,9 @@ def decode_row(
     those. Raises ``ValueError`` with the position of the error if the row is invalid."""
 
 LATE_NS: Final[int]
-"""An operation that begins this much after its due time is late."""
+"""The delay after its scheduled start beyond which an operation counts as late."""
 NEVER_NS: Final[int]
-"""The due time of operations after the last stage."""
+"""The due time that means "never", for operations beyond the end of the schedule."""
 CATCH_UP_BURST: Final[int]
 CATCH_UP_PACED: Final[int]
 CATCH_UP_NONE: Final[int]
@@ -270,32 +293,31 @@ class Schedule:
         seed: int | None = None,
     ) -> None: ...
     def due_ns(self, number: int) -> int:
-        """When an operation is due."""
+        """Return an operation's scheduled start, in nanoseconds since the start of the phase."""
 
     def due_before(self, offset_ns: int) -> int:
-        """The number of operations that are due before a moment."""
+        """Return the number of operations that are scheduled before ``offset_ns``."""
 
     def gap_before(self, number: int) -> int:
-        """The time between an operation, which must be the last one that ``due_ns`` was called for, and the one before
-        it."""
+        """Return the scheduled time between an operation and the previous one. Call ``due_ns(number)`` just before."""
 
     def rate_at(self, offset_ns: int) -> float:
-        """The planned rate at a moment, in operations per second; 0 after the last stage."""
+        """Return the target rate at ``offset_ns`` in operations per second, or 0 after the last stage."""
 
     @property
     def end_ns(self) -> int:
         """The end of the last stage; ``NEVER_NS`` for a constant rate."""
 
 STAMP_SIZE: Final[int]
-"""The length of a stamp. The first field of each row must be at least as long."""
+"""The size of the integrity stamp in a row, in bytes. Each row's first field must be at least this long."""
 
 @final
 class StrictData:
-    """Stamps the writes of a command, logs which were acknowledged, and checks the rows that are read
-    (``dataintegrity=strict``). The engine uses it in all phases.
+    """Detects lost and corrupted writes (``dataintegrity=strict``). The engine uses one object in all phases.
 
-    ``writer`` is a random number that identifies the command. No record before ``first_record`` is written.
-    ``origin_ns`` is the current time of ``time.monotonic_ns()``.
+    It stamps each written row, logs which writes were acknowledged, and checks the rows that are read. ``writer`` is a
+    random number that identifies the ycsbpy command. No record before ``first_record`` is written. ``origin_ns`` is the
+    current ``time.monotonic_ns()``.
     """
 
     def __init__(self, *, writer: int, first_record: int, origin_ns: int) -> None: ...
@@ -304,24 +326,31 @@ class StrictData:
         1970. Raises ``RuntimeError`` with the reason if that fails."""
 
     def expect(self, path: bytes) -> None:
-        """Check from now on that the table contains what the log of an earlier command says. Raises ``RuntimeError``
-        if the file is not a log."""
+        """Load an earlier command's write log, and verify later reads against it.
+
+        Raises ``RuntimeError`` if the file is not a log.
+        """
 
     @property
     def expected_end(self) -> int:
-        """The number behind the last record in all logs that were given to ``expect``."""
+        """One more than the highest record number in the loaded write logs."""
 
     def set_loaded_end(self, record: int) -> None:
-        """Allow that records from this number on are missing, unless a log has them."""
+        """Allow records from this number on to be missing, unless a write log contains them."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
-        """What was found after ``expect``: the key, its Region and its store, the expected value and the value that was
-        found. Both texts are empty if the value is correct but several writes could have been the last one."""
+        """Return the wrong or ambiguous records, as (key, Region id, store id, expected value, actual value).
+
+        Both values are empty if the record is correct but several writes could have been the last one.
+        """
 
 @final
 class RowResults(Generic[_Item]):
-    """Makes the results of reads. ``found`` is copied with the row, and ``bad_row`` gets the error of a value that is
-    no row. Fields can have any names."""
+    """Decodes stored values into the results of reads.
+
+    A result is a copy of ``found`` with the decoded row. ``bad_row`` receives the error if a value cannot be decoded.
+    Fields can have any names.
+    """
 
     def __new__(
         cls, names: Iterable[str], *, found: _Item, missing: _Item, bad_row: Callable[[ValueError], _Item]
@@ -329,7 +358,7 @@ class RowResults(Generic[_Item]):
     def of(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
 
 class Turns:
-    """The part of ``runner.dispenser.Dispenser`` that each operation uses."""
+    """Hands out operation numbers to the clients of a phase. The native base of ``runner.dispenser.Dispenser``."""
 
     count: Final[int | None]
     shard: Any
@@ -338,7 +367,7 @@ class Turns:
     taken: int
     begun: int
     given_up: int
-    """Operations that were not begun because they were late."""
+    """The number of operations that were dropped because they were late."""
     stopped_by: Final[str]
     stopped_ns: Final[int]
 
@@ -346,10 +375,10 @@ class Turns:
         self, count: int | None, schedule: object, deadline_ns: int | None, shard: object, catch_up: str
     ) -> None: ...
     def take(self) -> int | None:
-        """The next number, or ``None`` when the phase has ended."""
+        """Return the next operation number, or ``None`` when the phase has ended."""
 
     def start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
-        """When an operation that was taken may start, or ``None`` if it is too late and counts as dropped."""
+        """Return the time at which an operation may start, or ``None`` if it is dropped for being late."""
 
     def begin(self, now_ns: int) -> bool:
         """Return whether an operation that was taken may begin now. If True, the caller must start it."""
@@ -366,12 +395,14 @@ def record_calls(
     modify: Callable[..., Any],
     delete: Callable[..., Any],
 ) -> tuple[Callable[[Operation], Any], ...]:
-    """For each of these methods of a driver, a function that calls it with the parts of an operation."""
+    """Wrap each driver method in a function that takes an ``Operation`` and passes on its key, fields and values."""
 
 @final
 class Shortcut(Coroutine[Any, Any, None]):
-    """Give this to a task instead of its coroutine. The engine's answers then resume the coroutine without a step of
-    the task. The coroutine notices no difference."""
+    """Wraps a task's coroutine so that native responses resume it directly, without the overhead of an asyncio step.
+
+    The coroutine behaves as it would without the wrapper.
+    """
 
     def __init__(self, coroutine: Coroutine[Any, Any, None]) -> None: ...
     def __await__(self) -> NoReturn: ...
@@ -383,9 +414,12 @@ class Shortcut(Coroutine[Any, Any, None]):
     def cancel(self, msg: object = None) -> bool: ...
 
 class ClientLoop:
-    """The clients of a phase. ``shared`` is its ``PhaseState``, and ``not_started`` the result of an operation that
-    was drawn in vain. A subclass has ``_result_of_answer(answer)`` for an answer whose type is not that of a result,
-    and ``_result_of_error(kind, error)`` for an exception."""
+    """The loop in which each coroutine client takes, executes and records operations.
+
+    ``shared`` is the ``PhaseState``. ``not_started`` is the result of an operation that was generated but never sent. A
+    subclass provides ``_result_of_answer(answer)`` to convert return values of other types, and
+    ``_result_of_error(kind, error)`` to convert exceptions.
+    """
 
     ended_ns: Final[int]
     waiting: Final[set[Task[None]]]
@@ -400,40 +434,44 @@ class ClientLoop:
         not_started: object,
     ) -> None: ...
     async def run(self, place: object) -> None:
-        """Take operations and call their methods until the phase ends. ``place`` is that in a ``KeyOrder``, if any.
+        """Run one client until the phase ends. ``place`` is the client's slot in a ``KeyOrder``, if there is one.
 
-        A client yields to the event loop when no other one has run for a millisecond. Without that, a driver that
-        answers without waiting (``memory``) would block the progress display and Ctrl-C."""
+        A client yields to the event loop when no other client has run for a millisecond. Otherwise, a driver that never
+        waits (``memory``) would block the progress display and Ctrl-C.
+        """
 
 class StepSource:
-    """The operations of a scenario's run. They have the kinds from ``first_kind`` on, by their ``weights``."""
+    """Chooses a scenario's operations at random by their ``weights``. Their kinds are numbered from ``first_kind``."""
 
     def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
     def draw(self, phase: int, number: int) -> Operation: ...
 
 @final
 class Tally:
-    """What the calls of a step have done. ``measure.call_counts`` explains the sums."""
+    """Counters for the database calls of one scenario operation. ``measure.call_counts`` explains the sums."""
 
     sums: Final[dict[str, int]]
     events: Final[dict[str, int]]
     expected: Final[dict[str, int]]
     statements: Mapping[str, Any]
-    """A ``channels.Statement`` for each text."""
+    """The counters (``channels.Statement``) of each statement, by its text."""
     key_calls: Final[dict[str, Any]]
-    """For each kind of call on keys: its ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``."""
+    """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final
 class Client:
-    """``db`` belongs to the operation that a task is doing now. The tasks that it starts share it."""
+    """Holds the ``db`` of the operation that a client is running. Tasks that the client starts share this object."""
 
     db: DbCalls | None
 
 class StepCall:
-    """Calls the function of a step, with a new ``db_type`` and a draw. ``mode`` has the arguments of ``begin``, and is
-    ``None`` if the step is no transaction. Meanwhile, the value of ``client`` has the ``db``. A subclass has
-    ``_result_of_error(db, error)``, which returns the result after an exception. Otherwise it is ``done``."""
+    """Runs the function of a scenario operation, with a new ``db_type`` object and a ``Draw`` each time.
+
+    ``mode`` has the arguments of ``begin``, or is ``None`` to run without a transaction. During the call, the context
+    variable ``client`` holds the ``db``. The result is ``done``, or the subclass's ``_result_of_error(db, error)``
+    after an exception.
+    """
 
     tally: Final[Tally]
 
@@ -452,14 +490,16 @@ class StepCall:
 
 @final
 class RecordLoop:
-    """Calls the function of a load for these records, of which there must be one at least, in the transaction of a
-    block. It ends early after ``blocks.most_in_transaction`` records, and gives how many it has loaded."""
+    """Calls a scenario's load function for each record of a non-empty batch, within the batch's transaction.
+
+    It stops early after ``blocks.most_in_transaction`` records. Awaiting it returns the number of records loaded.
+    """
 
     def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
     def __await__(self) -> Generator[Any, None, int]: ...
 
 class DbCalls:
-    """The part of ``scenario.db.Db`` that makes and counts calls."""
+    """The native base class of ``scenario.db.Db``, which sends and counts database calls."""
 
     _table: Any
     _calls: Any
@@ -506,9 +546,10 @@ class DbCalls:
     def _with_reply(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _scanned(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _combined(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
-        """A call that consists of others, which count by themselves."""
+        """Track a call that consists of several database calls, each of which is counted separately."""
 
     async def _committed(
         self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], mode: dict[str, object]
     ) -> _Item:
-        """Do the work in a transaction, again after conflicts. Raises ``AccessError`` if a call or the commit fails."""
+        """Run ``work`` in a transaction, retrying after conflicts. Raises ``AccessError`` if a call or the commit
+        fails."""
