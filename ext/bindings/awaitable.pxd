@@ -1,5 +1,5 @@
-# What an extension type needs to be awaited without a generator in between. Cython has no special method for the slot
-# am_send, which passes a result on without an exception.
+# Helpers that make an extension type awaitable without a wrapping generator. Cython has no special method for the slot
+# am_send, which returns a result without raising StopIteration.
 
 from cpython.object cimport PyObject, PyTypeObject
 
@@ -48,7 +48,8 @@ cdef extern from *:
         return slots->am_await(awaitable);
     }
     """
-    # Make the objects of a type iterators. It must have __await__. `send` sets its last argument to NULL if it raises.
+    # Install `send` as the am_send slot of a type with __await__, and make its objects iterators. `send` must set its
+    # last argument to NULL if it raises.
     void resume_with(PyTypeObject*, sendfunc send)
-    # What `await` would send values to.
+    # Return the iterator that `await` would drive.
     object steps_of(object awaitable)

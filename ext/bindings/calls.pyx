@@ -1,6 +1,6 @@
 # cython: language_level=3
 # cython: binding=False, auto_pickle=False
-"""Python's side of ``ext/tikv/worker/calls.hpp``. Types and docstrings are in ``calls.pyi``."""
+"""Python bindings of ``ext/tikv/worker/calls.hpp``. Types and docstrings are in ``calls.pyi``."""
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
@@ -19,9 +19,9 @@ include "future.pxi"
 cdef enum:
     FAILED = 2
     UNKNOWN = 3
-    HOLD_NS = 500_000  # the longest that calls are held back, while other clients continue
+    HOLD_NS = 500_000  # maximum time that new calls stay queued while other clients are resumed
 
-cdef enum Shape:  # of an answer
+cdef enum Shape:  # the form of a call's result
     NOTHING
     VALUE
     VALUES
@@ -36,7 +36,7 @@ cdef inline int check(data, str what) except -1:
 
 
 cdef dict checked_keys(keys):
-    """The different keys, each with the value None."""
+    """Validate the keys, and return a dict that maps each distinct key to None."""
     cdef dict different = {}
     for key in keys:
         check(key, "key")
@@ -71,12 +71,12 @@ cdef inline object value_of(Call* call, size_t row):
 
 @cython.final
 cdef class _Pending(_Future):
-    """A call on keys."""
+    """The future of one key-value call."""
 
     cdef Call* call
     cdef Shape shape
     cdef Transaction transaction
-    cdef dict own  # what the transaction knows about the keys of a read
+    cdef dict own  # results of a multi-key read, starting with the values that the transaction has cached
     cdef int64_t ended_ns
 
     cdef object answer(self):
@@ -114,13 +114,13 @@ cdef class Caller:
     cdef shared_ptr[CallQueue] queue
     cdef vector[Call*] unsent
     cdef vector[Call*] ended
-    cdef list running  # by the numbers of their calls
+    cdef list running  # pending calls, indexed by call number
     cdef set holders  # the transactions that have pessimistic locks
-    cdef object renewal  # the timer for their heartbeats
+    cdef object renewal  # the timer for the heartbeats of those transactions
     cdef object loop
     cdef object go_on  # a finished future
     cdef object contract
-    cdef object problem  # why it is closed
+    cdef object problem  # the error message after `close`; None while open
     cdef bint will_flush
     cdef int64_t timeout_ns
     cdef readonly size_t in_flight
@@ -233,7 +233,7 @@ cdef class Caller:
         return pending
 
     cdef _Pending refuse(self, _Pending pending, error):
-        """End a call that is not sent."""
+        """Complete a call without sending it."""
         self.queue.get().release(pending.call)
         pending.end(error)
         return pending
@@ -268,7 +268,7 @@ cdef class Access:
         self.is_atomic = atomic
         self.read_ts = 0 if read_timestamps else UINT64_MAX
         self.ttl = ttl
-        self.operation = UINT32_MAX  # none
+        self.operation = UINT32_MAX  # not counted under any kind of operation
 
     def counted_as(self, uint16_t kind):
         cdef Access copy = Access(
@@ -340,7 +340,7 @@ cdef class Access:
             raise ValueError(f"ttl must be a whole number of seconds, at least 0, not {ttl!r}")
         return ttl
 
-    # The following make calls, and do not send them. Those without keys are done at once.
+    # The following methods build calls without sending them. A call without keys completes immediately.
 
     cdef _Pending make(self, CallKind kind, Shape shape):
         cdef _Pending pending = _Pending.__new__(_Pending)
@@ -410,15 +410,18 @@ cdef class Access:
 @cython.final
 @cython.freelist(64)
 cdef class Transaction:
-    """Collects the writes. A call that changes the state (the first one, or one that locks) makes later ones wait."""
+    """A TiKV transaction that buffers its writes until the commit.
+
+    The first call and each locking call change the transaction's state, so later calls wait for them.
+    """
 
     cdef Access access
     cdef CallTransaction state
-    cdef dict writes  # None: delete the key
-    cdef dict locked  # None: the key is absent
-    cdef object own  # both together, as OwnWrites; None until a scan needs them
-    cdef list waiting  # None: no call changes the state
-    cdef object failure  # the transaction can only be rolled back
+    cdef dict writes  # buffered values by key; None deletes the key
+    cdef dict locked  # values of the locked keys; None if the key is absent
+    cdef object own  # written and locked values as `OwnWrites`; None until a scan needs them
+    cdef list waiting  # calls queued behind a state-changing call; None if there is no such call
+    cdef object failure  # if set, the transaction can only be rolled back
     cdef bint has_ended
 
     def __cinit__(self, Access access not None, bint pessimistic):
@@ -566,7 +569,7 @@ cdef class Transaction:
                 self.access.add_key(call, key).is_locked = True
 
     cdef answered(self, Call* call, error):
-        """The call that changes the state has ended."""
+        """Update the transaction's state from a completed call, and send the calls that waited for it."""
         cdef size_t row
         self.state = call.transaction
         self.failure = error

@@ -1,9 +1,8 @@
 # cython: language_level=3
 # cython: binding=False, auto_pickle=False
-"""Connections of the engine that carry users' own statements and commands. Types and docstrings are in
-``channels.pyi``.
+"""Native connections for a scenario's SQL statements and Redis commands. Types and docstrings are in ``channels.pyi``.
 
-They run on the event loop of the scenario. A thread of their own would cost two more system calls for each call.
+They run on the scenario's event loop. A separate thread would cost two more system calls per request.
 """
 
 cimport cython
@@ -27,7 +26,7 @@ cdef inline string_view view(bytes data) noexcept:
 
 
 cdef class Statement:
-    """What is counted for each statement or command of an operation."""
+    """Counters for one SQL statement or Redis command of an operation."""
 
     cdef public uint64_t count
     cdef public uint64_t failed
@@ -46,21 +45,21 @@ cdef class Statement:
 
 
 cdef class Channel:
-    """Moves bytes between a wire and a codec, and watches the time. A subclass has the codec and the calls."""
+    """Moves bytes between a socket and a codec, and enforces timeouts. A subclass provides the codec and the calls."""
 
     cdef readonly str server
     cdef readonly bint is_open
     cdef public object before_closing
     cdef object wire
-    cdef ByteStream* stream  # of the wire; use it only while the channel is open
+    cdef ByteStream* stream  # owned by `wire`; use it only while the channel is open
     cdef int fd
     cdef object loop
     cdef object go_on
-    cdef string rest  # the beginning of a message
+    cdef string rest  # the received part of an incomplete message
     cdef size_t longest_message
-    cdef bint is_blocked  # whether it waits until the socket is writable
-    cdef int64_t deadline_ns  # of the oldest call without an answer; 0 if there is none
-    cdef int64_t limit_ns  # of that call
+    cdef bint is_blocked  # whether the channel waits for the socket to become writable
+    cdef int64_t deadline_ns  # deadline of the oldest pending call; 0 if there is none
+    cdef int64_t limit_ns  # timeout of the oldest pending call
     cdef object timer
     cdef int64_t timer_ns
 
@@ -81,15 +80,15 @@ cdef class Channel:
         raise NotImplementedError
 
     cdef Py_ssize_t use(self, string_view arrived) except -1:
-        """Pass bytes to the codec, and return how many it has used."""
+        """Pass received bytes to the codec, and return how many it consumed."""
         raise NotImplementedError
 
     cdef finish_calls(self):
-        """End the calls whose answers are complete, and send further ones."""
+        """Complete the calls whose responses have arrived, and send the queued calls."""
         raise NotImplementedError
 
     cdef fail_calls(self, str error, str detail):
-        """End all calls, because the connection is closed."""
+        """Fail all pending calls after the connection was closed."""
         raise NotImplementedError
 
     # --
@@ -166,7 +165,7 @@ cdef class Channel:
 
     @cython.final
     cdef expect_answer(self, int64_t sent_ns, int64_t limit_ns):
-        """The oldest call without an answer was sent then. One timer serves many calls."""
+        """Set the deadline for the oldest pending call. One timer serves many calls."""
         self.deadline_ns = sent_ns + limit_ns
         self.limit_ns = limit_ns
         if self.timer is None or self.deadline_ns < self.timer_ns:
@@ -182,7 +181,7 @@ cdef class Channel:
     def _check_time(self):
         self.timer = None
         if self.deadline_ns != 0 and self.deadline_ns <= now_ns():
-            self._receive()  # the answer may have come while a scenario blocked the event loop
+            self._receive()  # the response may have arrived while a scenario blocked the event loop
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():

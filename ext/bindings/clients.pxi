@@ -1,5 +1,5 @@
-# The loop of a client whose calls are coroutines. Part of workload.pyx. What is rare is in the subclasses, in
-# ycsbpy/runner/dispenser.py and ycsbpy/runner/coroutines.py.
+# The loop of a client that runs as a coroutine. Part of workload.pyx. The subclasses in ycsbpy/runner/dispenser.py and
+# ycsbpy/runner/coroutines.py handle the uncommon cases.
 
 from cpython.tuple cimport PyTuple_GET_ITEM
 
@@ -48,7 +48,7 @@ cdef class Turns:
             self.given_up += 1
             return None
         gap = self.schedule.times.gap_before(number) * self._step
-        # Twice as fast as planned. What is lost by late timers is made up for.
+        # Catch up at twice the planned rate, and compensate for timers that fire late.
         self._late_start_ns = max(now_ns - kLateNs, self._late_start_ns + gap // 2)
         return self._late_start_ns
 

@@ -1,4 +1,4 @@
-# Cython declarations of the codecs for users' own statements. They generate no code.
+# Cython declarations of the codecs for a scenario's statements and commands. They generate no code.
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool

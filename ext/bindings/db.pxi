@@ -1,10 +1,10 @@
-# The calls and transactions of a scenario, and their counts. Part of workload.pyx. What is rare is in
+# Sends and counts a scenario's database calls and transactions. Part of workload.pyx. The uncommon cases are in
 # ycsbpy/scenario/db.py.
 
 from posix.time cimport CLOCK_MONOTONIC, clock_gettime, timespec
 
 
-cdef enum Asked:  # by a call
+cdef enum Asked:  # determines how a call's result is counted
     VALUE
     VALUES
     PAIRS
@@ -12,10 +12,10 @@ cdef enum Asked:  # by a call
     SWAP
     ROWS
     REPLY
-    OTHER_CALLS  # it consists of calls that count by themselves
+    OTHER_CALLS  # consists of other calls, which are counted separately
 
 
-cdef enum Doing:  # what a transaction is
+cdef enum Doing:
     WORKING
     COMMITTING
     PAUSING
@@ -38,7 +38,7 @@ cdef struct Sums:
 
 @cython.final
 cdef class _KeyCalls:
-    """The calls on keys of one kind."""
+    """Counters for one key-value method, such as `db.get`."""
 
     cdef readonly uint64_t count
     cdef readonly uint64_t failed
@@ -92,7 +92,7 @@ cdef inline int64_t monotonic_ns() noexcept:
 
 
 cdef inline size_t size_of(data) noexcept:
-    """The drivers refuse what is not bytes."""
+    """Return the length of a bytes object, or 0 for other types, which the drivers reject."""
     return PyBytes_GET_SIZE(data) if isinstance(data, bytes) else 0
 
 
@@ -109,19 +109,19 @@ cdef class DbCalls:
     cdef readonly object _table
     cdef readonly object _calls
     cdef readonly Tally _tally
-    cdef readonly DbCalls _outer  # of a transaction: that of its operation
+    cdef readonly DbCalls _outer  # in a transaction: the db of the enclosing operation
     cdef readonly Py_ssize_t _open  # calls that were made and have not ended
-    cdef public Py_ssize_t _writes  # that may have taken effect
+    cdef public Py_ssize_t _writes  # writes that may have taken effect
     cdef public object _failure
     cdef public object _forgotten  # the exception for a coroutine that nobody has awaited
-    cdef public dict _events  # of a transaction; they count unless it is repeated
-    cdef public dict _expected  # the same for its expected outcomes
-    cdef size_t _written  # bytes of a transaction; they count when it is committed
+    cdef public dict _events  # a transaction's event counts; discarded if it is retried
+    cdef public dict _expected  # a transaction's expected outcomes; discarded if it is retried
+    cdef size_t _written  # bytes written by a transaction; counted when it commits
     cdef Py_ssize_t _in_flight
     cdef int64_t _own_since_ns
     cdef bint _has_called
     cdef object _try_merge  # in a batch of a load: `WaitingRows.try_add`
-    cdef object _merged_result  # of each insert that it accepts
+    cdef object _merged_result  # the result of each insert that `_try_merge` accepts
 
     def __cinit__(self, table, calls):
         self._table = table
@@ -244,12 +244,12 @@ cdef class DbCalls:
             self._written += size
 
     cdef Tally tally(self):
-        if self._tally is None:  # nobody asks what a check has done
+        if self._tally is None:  # a scenario's check, whose counters are never read
             self._tally = Tally()
         return self._tally
 
     cdef void begin_waiting(self) noexcept:
-        """The operation's own time is that in which it waits for no call."""
+        """Stop timing the scenario's Python code, because the operation now waits for the database."""
         cdef DbCalls whole = self if self._outer is None else self._outer
         cdef int64_t own_ns
         if whole._in_flight == 0 and whole._own_since_ns != 0:
@@ -274,12 +274,12 @@ cdef class DbCalls:
 
 @cython.final
 cdef class _Call(_Relay):
-    """A call of a scenario. `subject` is what a read asks for, the size of a write, or a statement's text."""
+    """One database call of a scenario. `subject` is the keys of a read, the size of a write, or a statement's text."""
 
     cdef DbCalls db
     cdef object awaitable
     cdef object subject
-    cdef tuple values  # of a statement, until its retries begin
+    cdef tuple values  # a statement's parameters, until its retries begin
     cdef Asked asked
     cdef int writes
     cdef _KeyCalls counts  # None for statements and commands, which their sessions count
@@ -323,9 +323,9 @@ cdef class _Call(_Relay):
 @cython.no_gc
 @cython.freelist(8)
 cdef class _MergedInsert:
-    """The call of an insert whose row waits in a load's batch. It never blocks, so it is cheaper than a `_Call`."""
+    """The awaitable for an insert whose row a load has buffered. It never blocks, so it is cheaper than a `_Call`."""
 
-    cdef DbCalls db  # until it is awaited
+    cdef DbCalls db  # None once the call was awaited
 
     def __await__(self):
         return self
@@ -357,13 +357,13 @@ cdef PySendResult send_to_merged_insert(call, _, PyObject** given) except PYGEN_
 
 @cython.final
 cdef class _Transaction(_Relay):
-    """Calls `work` with the db of a new transaction and commits, again after conflicts."""
+    """Runs `work` in a new transaction and commits, retrying after conflicts."""
 
     cdef DbCalls outer
     cdef DbCalls db
     cdef object work
     cdef tuple arguments
-    cdef Draw draw  # instead of the arguments; it begins again with each attempt
+    cdef Draw draw  # if set, replaces the arguments; restarted for each attempt
     cdef dict mode  # the arguments of `begin`
     cdef object answer
     cdef Doing doing

@@ -21,7 +21,8 @@ cdef object integer_of(value, str name):
 
 
 cdef inline bint is_small(value, int64_t* number) noexcept:
-    """Whether a value is an integer so small that no difference of two overflows. If so, `number` gets it."""
+    """Store `value` in `number` and return true if it is an int below 2^62 in magnitude, so differences fit in
+    int64."""
     cdef int is_too_large = 0
     if type(value) is not int:
         return False
@@ -169,7 +170,7 @@ cdef class Draw:
         return self._shuffled(size, wanted) if skew == 0 else self._popular(size, wanted, skew)
 
     cdef list _shuffled(self, uint64_t n, uint64_t count):
-        """The first steps of a Fisher-Yates shuffle. Only numbers that have moved are stored."""
+        """Sample distinct integers with a partial Fisher-Yates shuffle. Only numbers that have moved are stored."""
         cdef dict moved = {}
         cdef list taken = []
         cdef uint64_t i

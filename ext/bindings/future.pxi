@@ -1,4 +1,4 @@
-# The base of calls that the engine answers. Part of calls.pyx and channels.pyx.
+# The base class of awaitable native calls. Part of calls.pyx and channels.pyx.
 
 from cpython.contextvars cimport PyContext_Enter, PyContext_Exit
 from cpython.object cimport PyObject, PyTypeObject
@@ -10,10 +10,11 @@ import asyncio as _asyncio
 
 
 cdef class _Future:
-    """A call that can be awaited. For the task that waits, it is a future, but one that resumes the task without
-    another pass of the event loop. For ``asyncio.create_task`` and ``gather``, it is a coroutine.
+    """A future that resumes its waiting task immediately, without another event loop iteration.
 
-    Pass each subclass to ``resume_with``, with ``send_to_future``."""
+    For ``asyncio.create_task`` and ``gather``, it acts as a coroutine. Pass each subclass to ``resume_with``, with
+    ``send_to_future``.
+    """
 
     cdef public object _asyncio_future_blocking
     cdef readonly object _loop
@@ -57,14 +58,14 @@ cdef class _Future:
         self._resume_with(callback, context)
 
     cpdef _resume_with(self, callback, context):
-        """A `Shortcut` (shortcut.pxi) recognises calls of the engine by this method."""
+        """Register the completion callback. `Shortcut` (shortcut.pxi) recognises native calls by this method."""
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
         self.callback = callback
         self.context = context
 
     def cancel(self, msg=None):
-        """Stop waiting. The engine completes the call."""
+        """Cancel the wait for the result. The engine still executes the call."""
         if self.is_done:
             return False
         self.end(_asyncio.CancelledError() if msg is None else _asyncio.CancelledError(msg))
@@ -72,7 +73,7 @@ cdef class _Future:
 
     @cython.final
     cdef end(self, error):
-        """End without an answer of the engine."""
+        """Mark the future as done, and schedule its callback on the event loop."""
         if not self.is_done:
             self.is_done = True
             self.error = error
@@ -82,9 +83,11 @@ cdef class _Future:
 
     @cython.final
     cdef resume_task(self, go_on):
-        """Continue the task that waits, now. ``go_on`` is a finished future of asyncio: a task only asks its future
-        whether it has failed, and that is much faster with one of asyncio's own. The call gives its answer or its error
-        when the task resumes it."""
+        """Resume the waiting task immediately.
+
+        The task receives ``go_on``, a finished asyncio future: it only checks the future for an error, which is much
+        faster with asyncio's type. The real result or error is delivered when the task resumes this call.
+        """
         callback, self.callback = self.callback, None
         if callback is None:
             return

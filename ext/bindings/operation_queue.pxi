@@ -1,6 +1,6 @@
-# Copies the operations that Python draws into blocks for the engine. `engine.pyx` includes this.
+# Copies operations generated in Python into blocks for the engine. `engine.pyx` includes this.
 #
-# An operation that a driver would refuse, or send in a special way, is an *obstacle*: it is left to that driver.
+# An operation that a driver would reject, or send in a special way, is unsupported and left to that driver.
 
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize
 
@@ -11,7 +11,7 @@ from collections.abc import Mapping as _Mapping
 from ycsbpy._native.workload import Operation as _Operation
 
 cdef size_t BLOCK_BYTES = 1 << 16
-cdef int64_t BLOCK_NS = 1_000_000  # the event loop gets its turn this often
+cdef int64_t BLOCK_NS = 1_000_000  # maximum time before control returns to the event loop
 cdef uint64_t LONGEST_SCAN = (1 << 31) - 1
 cdef int64_t NO_FIELD = -1
 
@@ -41,7 +41,7 @@ cdef bint is_text(bytes data) except -1:
 cdef class OperationQueue:
     cdef unique_ptr[CxxOperationQueue] _queue
     cdef OperationBlock _block
-    cdef dict _numbers  # of the fields, by their names
+    cdef dict _numbers  # field numbers by name
     cdef object _is_plain_name
     cdef object _batch_obstacle
     cdef object _due_ns
@@ -71,7 +71,7 @@ cdef class OperationQueue:
         self.obstacle = ""
 
     def _capsule(self):
-        """The source that writes these operations, for the engine."""
+        """Return a capsule with the C++ source that the engine uses to serialise these operations."""
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
     def draw_block(self, draw, phase, numbers, bint are_batches):
@@ -116,7 +116,7 @@ cdef class OperationQueue:
         return self._batch_obstacle(rows) or None
 
     cdef str add_row(self, op, kind_of_batch):
-        """Returns the obstacle, or None."""
+        """Add one row to the block. Return the reason if the engine does not support it, or else None."""
         if type(op) is not _Operation or (key := op.key) is None:
             return "is no Operation with a key"
         cdef int number_of_kind = op.kind if kind_of_batch is None else kind_of_batch

@@ -1,23 +1,23 @@
 # Decides when the SQL channels of an event loop write to their sockets. Part of channels.pyx.
 #
-# A write wakes the server. If that runs on the same machine, it takes the core and empties its caches, and the next
-# answer costs several times the CPU. So all answers of one pass of the event loop are used first, and the statements
-# that follow from them are sent afterwards.
+# A write wakes the server. A server on the same machine then takes over the core and evicts its caches, so that the
+# next response costs several times the CPU. Therefore all responses of one event loop iteration are processed first,
+# and the resulting statements are sent afterwards.
 
 from weakref import WeakValueDictionary as _WeakValueDictionary
 
-cdef int64_t HOLD_NS = 500_000  # after this time, statements are sent before a further answer is used
+cdef int64_t HOLD_NS = 500_000  # after this time, held statements are sent before the next response is processed
 
-cdef object outboxes = _WeakValueDictionary()  # by the ids of their event loops
+cdef object outboxes = _WeakValueDictionary()  # keyed by the id of the event loop
 
 
 @cython.final
 cdef class Outbox:
     cdef object loop
     cdef list held  # the channels that have a statement to send
-    cdef bint is_holding  # while an answer is being used
+    cdef bint is_holding  # true while a response is being processed
     cdef bint is_scheduled  # whether the event loop will call `_end_pass`
-    cdef int64_t began_ns  # when the answer came that the first held statement follows from
+    cdef int64_t began_ns  # arrival time of the response that led to the first held statement
     cdef object __weakref__
 
     cdef use_answer(self, SqlChannel channel):
@@ -40,7 +40,7 @@ cdef class Outbox:
         self.send_held()
 
     cdef send_held(self):
-        """The time limits begin only now, because a client may have blocked the event loop meanwhile."""
+        """Send the held statements. Their timeouts start only now, because a client may have blocked the event loop."""
         cdef SqlChannel channel
         cdef int64_t now = now_ns()
         held, self.held = self.held, []

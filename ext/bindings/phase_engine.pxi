@@ -1,10 +1,10 @@
-# What the engines for all databases have in common. `engine.pyx` includes this.
+# The base class of the engines for all databases. `engine.pyx` includes this.
 
 
 @cython.no_gc_clear
 cdef class PhaseEngine:
     cdef unique_ptr[CxxPhaseEngine] _engine
-    cdef list _kept  # what the threads use, and must outlive them
+    cdef list _kept  # objects that must outlive the threads that use them
 
     def __cinit__(self):
         self._kept = []

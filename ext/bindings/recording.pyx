@@ -52,7 +52,7 @@ SIGNIFICANT_DIGITS = kSignificantDigits
 COUNTS_LEN = kCounts
 
 cdef char* COUNTER_FORMAT = b"Q"
-cdef int INDEX_BITS = 16  # of an entry of `LatencyCounts.sparse`; the other bits are the count
+cdef int INDEX_BITS = 16  # bucket index bits in an entry of `LatencyCounts.sparse`; the rest is the count
 
 
 cdef uint64_t not_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
@@ -330,7 +330,7 @@ cdef class SampleQueue:
         return dereference(self._queue).held_up_ns()
 
     def _capsule(self):
-        """The C++ object for the engine. It is valid as long as this object exists."""
+        """Return a capsule with the C++ queue, for the engine. It is valid as long as this object exists."""
         return PyCapsule_New(self._queue.get(), "ycsbpy.SampleQueue", NULL)
 
 
@@ -377,7 +377,7 @@ cdef class Recorder:
         dereference(self._recorder).flush_samples()
 
     def _capsule(self):
-        """The C++ object for the engine, which adds its results to it."""
+        """Return a capsule with the C++ recorder, into which the engine merges its latencies."""
         return PyCapsule_New(self._recorder.get(), "ycsbpy.Recorder", NULL)
 
     def take(self):

@@ -1,5 +1,5 @@
-# A connection to Redis that many clients share. Part of channels.pyx. Which commands may be sent, where they go and
-# what their errors mean is in ycsbpy/databases/redis/sessions.py.
+# A connection to Redis that many clients share. Part of channels.pyx. Validation, routing and error handling are in
+# ycsbpy/databases/redis/sessions.py.
 
 from cxx_channels cimport OwnReplies, ReplyKind, write_head, write_word
 
@@ -9,7 +9,7 @@ from collections import deque as _deque
 cdef enum:
     KEPT_OUTPUT = 1 << 20
 
-cdef Output packing  # only used while the interpreter's lock is held
+cdef Output packing  # scratch buffer; only used while the GIL is held
 
 
 cpdef bytes command_word(word):
@@ -52,7 +52,7 @@ cdef class Exchange(_Future):
     cdef readonly bint has_errors
     cdef readonly size_t bytes_read
     cdef bytes commands
-    cdef Py_ssize_t missing  # replies
+    cdef Py_ssize_t missing  # number of replies that have not arrived
     cdef list replies
     cdef int64_t sent_ns
 
@@ -67,10 +67,10 @@ cdef class RedisChannel(Channel):
     cdef object errors
     cdef int64_t call_limit_ns
     cdef list unsent
-    cdef object waiting  # the exchanges that were sent, the oldest first
-    cdef list answered  # their tasks are not resumed yet
-    cdef list arrays  # by their depth, those that got the last values
-    cdef bint will_send  # whether the unsent exchanges are seen to in this turn of the event loop
+    cdef object waiting  # the requests in flight, oldest first
+    cdef list answered  # completed requests whose tasks are not resumed yet
+    cdef list arrays  # the array that is being filled at each nesting depth
+    cdef bint will_send  # whether a send is already planned for this event loop iteration
     cdef bint is_retired
 
     def __init__(self, wire, int fd, str server, *, double seconds, size_t most_bytes, errors):
@@ -137,7 +137,7 @@ cdef class RedisChannel(Channel):
         return arrived.size() - left.size()
 
     cdef int add_value(self, Exchange exchange) except -1:
-        """Put the parser's value into its array, or among the replies."""
+        """Append the parsed value to its enclosing array, or to the replies if it is not nested."""
         cdef ReplyKind kind = self.parser.kind
         cdef size_t depth = self.parser.depth
         if kind == ReplyKind.integer:
@@ -159,7 +159,7 @@ cdef class RedisChannel(Channel):
         return 0
 
     cdef finish_calls(self):
-        """The tasks that go on here make their next calls at once, and one write sends them all."""
+        """Resume the tasks whose replies have arrived, then send all their next commands with one write."""
         cdef Exchange exchange
         if not self.answered:
             return
@@ -185,7 +185,7 @@ cdef class RedisChannel(Channel):
             exchange.end(None)
         for exchange in self.waiting:
             exchange.end(self.errors.lost(error, detail, True))
-            if error == "result_too_large":  # which was that of the oldest call
+            if error == "result_too_large":  # this error applies only to the oldest call
                 error, detail = "connection_lost", f"the connection was closed for another call: {detail}"
         for exchange in self.unsent:
             exchange.end(self.errors.lost("connection_lost", detail, False))

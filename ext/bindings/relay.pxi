@@ -1,6 +1,6 @@
-# The base of coroutines that only pass on what they await. Part of workload.pyx.
+# The base class of lightweight coroutines that wrap another awaitable. Part of workload.pyx.
 #
-# An `async def` costs as much in Cython as in Python, about 1,400 instructions, and a call has several around it.
+# An `async def` costs about 1,400 instructions, in Cython as in Python, and each database call would need several.
 
 from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_DECREF, Py_INCREF
@@ -13,10 +13,14 @@ cdef object CoroutineType = _CoroutineType
 
 
 cdef class _Relay:
-    """A subclass says what is awaited first, and gets the answer or the exception. It then returns the result, raises,
-    or goes on with `wait_for`. `failed` also gets the exceptions of `begin` and `answered`."""
+    """A hand-written coroutine that delegates to other awaitables.
 
-    cdef object steps  # of what is being awaited
+    A subclass's `begin` returns the first awaitable. `answered` receives its result and `failed` its exception. Each
+    then returns the final result, raises, or continues with `wait_for`. `failed` also receives the exceptions of
+    `begin` and `answered`.
+    """
+
+    cdef object steps  # the iterator of the current awaitable
     cdef bint is_awaited
     cdef bint has_begun
 
@@ -35,7 +39,7 @@ cdef class _Relay:
 
     @cython.final
     cdef object resume(self, value, thrown):
-        """Return what is yielded, or the result if `steps` is then None."""
+        """Advance the coroutine. Return the yielded value, or the final result if `steps` is None afterwards."""
         cdef PyObject* given = NULL
         cdef PySendResult status
         if self.has_begun and self.steps is None:
@@ -107,8 +111,10 @@ cdef PySendResult send_to_relay(relay, sent, PyObject** given) except PYGEN_ERRO
 
 @cython.final
 cdef class _Direct:
-    """Awaits coroutines of Python, one after the other. Cython's own `await` wraps each, and gets its result as an
-    exception."""
+    """A reusable, low-overhead way to await Python coroutines, one at a time.
+
+    Cython's `await` would wrap each coroutine, and receive its result as an exception.
+    """
 
     cdef object coroutine
 

@@ -93,7 +93,8 @@ cdef class Wire:
         self._wire.reset()
 
     def _capsule(self):
-        """For other modules. It is valid until the wire is closed."""
+        """Return a capsule with the C++ stream, for other native modules. It is valid until the connection is
+        closed."""
         return PyCapsule_New(<ByteStream*> self.checked(), "ycsbpy.ByteStream", NULL)
 
 

@@ -1,31 +1,31 @@
-# Lets the engine's answers resume a client's coroutine without a step of its task. Part of workload.pyx.
+# Resumes a client's coroutine directly when a native call completes, bypassing its asyncio task. Part of workload.pyx.
 #
-# A task of asyncio looks up four attributes of each future that is not its own kind, and makes a callback for it. So
-# the task waits for one `Shortcut` as long as its coroutine awaits only calls of the engine (future.pxi). Anything
-# else, such as a sleep or the coroutine's end, is passed on to the task.
+# For each future that is not asyncio's own type, a task looks up four attributes and creates a callback. So the task
+# waits for one `Shortcut` as long as its coroutine awaits only native calls (future.pxi). Anything else, such as a
+# sleep or the coroutine's end, is passed on to the task.
 
 
 @cython.final
 cdef class Shortcut:
-    """For the task, this is both its coroutine and the future that it waits for."""
+    """Wraps a coroutine, and acts as both the coroutine of its asyncio task and the future that the task waits for."""
 
     cdef public object _asyncio_future_blocking
     cdef readonly object _loop
     cdef object coroutine
     cdef object task
-    cdef object context  # of the task
+    cdef object context  # the task's context
     cdef object wake_task
     cdef object current_task
     cdef object enter_task
     cdef object leave_task
     cdef object on_answer  # `_resume`, bound only once
     cdef object call  # what the coroutine awaits; None while it runs
-    cdef object call_type  # of the last call
-    cdef bint has_stepped  # whether the task's next step is done already, with one of these two outcomes
+    cdef object call_type  # the type of the last native call
+    cdef bint has_stepped  # whether the task's next step has already run; its outcome is in the next two fields
     cdef object yielded
     cdef object raised
-    cdef bint task_must_throw  # a cancellation has come too late for the call
-    cdef tuple cancellation  # the arguments of one that has come while the coroutine was running
+    cdef bint task_must_throw  # a cancellation arrived after the call had completed
+    cdef tuple cancellation  # the arguments of a cancellation that arrived while the coroutine was running
 
     def __init__(self, coroutine):
         import asyncio  # `ycsbpy --help` imports this module
@@ -77,7 +77,7 @@ cdef class Shortcut:
         self.call._resume_with(self.on_answer, context)
 
     def result(self):
-        """The coroutine gets its answers and errors from its calls."""
+        """Return None. The coroutine receives results and errors directly from the calls that it awaits."""
 
     def cancel(self, msg=None):
         if self.call is None:
@@ -88,7 +88,7 @@ cdef class Shortcut:
         return True
 
     def _resume(self, _):
-        """The call has ended. It calls this in the context of the task."""
+        """Resume the coroutine after the awaited call has completed. Runs in the task's context."""
         self.call = None
         if not self.task_must_throw:
             self.enter_task(self._loop, self.task)
@@ -121,6 +121,6 @@ cdef class Shortcut:
         self.task = self.wake_task = self.on_answer = self.cancellation = None
         self.task_must_throw = False
         wake_task(self)
-        # Now the task knows what the coroutine awaits, and can cancel that. It has counted the request already.
+        # The task now holds the coroutine's awaitable and can cancel it. The cancellation was counted already.
         if cancellation is not None and task.cancelling() and task.cancel(*cancellation):
             task.uncancel()

@@ -1,4 +1,4 @@
-# A connection to an SQL server, with one statement at a time. Part of channels.pyx. What is rare is in
+# A connection to an SQL server, with one statement at a time. Part of channels.pyx. The uncommon cases are in
 # ycsbpy/databases/sql/sessions.py.
 
 from cpython.ref cimport Py_INCREF
@@ -96,10 +96,10 @@ cdef class SqlChannel(Channel):
     cdef int64_t sent_ns
     cdef bint is_reversible  # whether the current statement cannot commit anything
     cdef bint was_in_transaction  # when the current statement was sent
-    cdef object questions  # about the types for the current statement, while these are asked before it is sent
+    cdef object questions  # generator of the queries that look up the current statement's parameter types
     cdef object lookup  # the future that other connections wait for, while this connection looks up types
     cdef object lookup_timer  # while this connection waits for the lookup of another connection
-    cdef str problem  # why it is closed
+    cdef str problem  # why the connection was closed
 
     def __init__(self, wire, int fd, str server, *, str codec, login, size_t most_prepared, size_t most_bytes, errors):
         if codec == "postgres":
@@ -144,7 +144,7 @@ cdef class SqlChannel(Channel):
         self.close()
 
     cdef begin(self, Request request):
-        """Send a request, or end it."""
+        """Send a request, or fail it if it must not be sent."""
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = request.statement
         if request.guard is not None and request.guard.failure is not None:
@@ -168,7 +168,7 @@ cdef class SqlChannel(Channel):
             self.wait_for_lookup(statement.types)
 
     cdef wait_for_lookup(self, types):
-        """Let another connection finish its lookup of the same types."""
+        """Wait for another connection that is already looking up the same parameter types."""
         seconds = min(types.longest_wait_s, self.limit_ns / 1e9 / 4)
         resume = _partial(self._stop_waiting, self.current)
         self.lookup_timer = self.loop.call_later(seconds, resume, None)
@@ -204,7 +204,7 @@ cdef class SqlChannel(Channel):
         codec.only_prepares = self.current.only_prepares
         codec.is_uncached = statement.is_uncached
         codec.send(statement.id, view(statement.text))
-        if codec.reply.is_complete:  # the codec has refused it, or has nothing to prepare
+        if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
             self.loop.call_soon(self._finish)
         elif self.outbox.is_holding:
             self.deadline_ns = 0  # until it is sent
@@ -213,7 +213,7 @@ cdef class SqlChannel(Channel):
             self.send_output()
 
     cdef ask_next(self, answer):
-        """Send the next question about types, or after the last one the statement itself."""
+        """Send the next query that looks up parameter types, or the statement itself after the last query."""
         cdef StatementCodec* codec = self.codec.get()
         cdef size_t place
         try:
@@ -235,7 +235,10 @@ cdef class SqlChannel(Channel):
         self.send_output()
 
     cdef bint answers_question(self, Reply* reply) except -1:
-        """Pass on the reply to a question. An error that is not about the text is that of the statement."""
+        """Process the reply to a parameter type lookup.
+
+        Return false for an error that the SQL text did not cause. The statement then fails with that error.
+        """
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):
             return False
@@ -283,7 +286,7 @@ cdef class SqlChannel(Channel):
         request.resume_task(self.go_on)
 
     cdef object error_in(self, Reply* reply):
-        """The exception for a reply, or None. An error after which the server ends the connection closes it."""
+        """Return the exception for an error reply, or None. Close the connection if the error is fatal."""
         if not reply.error_code.empty():
             code, text = reply.error_code.decode("utf-8", "replace"), reply.error_text.decode("utf-8", "replace")
             effect = None if self.was_in_transaction else self.current.statement.effect
@@ -307,7 +310,7 @@ cdef class SqlChannel(Channel):
         return rows
 
     cdef settle(self, Request request, error):
-        """The current statement has ended."""
+        """Record the latency and the outcome of the current statement, and make the connection idle."""
         self.end_lookup()
         self.current = self.questions = None
         self.deadline_ns = 0

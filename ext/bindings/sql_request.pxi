@@ -1,5 +1,6 @@
-# A statement for an SQL server, and a call of it with values. Part of sql_channel.pxi. What is rare is in
-# ycsbpy/databases/sql/statements/: values.py, shapes.py and postgres_types.py.
+# SQL statements, and requests that bind values to them. Part of sql_channel.pxi. The uncommon cases are in
+# ycsbpy/databases/sql/statements/values.py, ycsbpy/databases/sql/statements/shapes.py and
+# ycsbpy/databases/sql/statements/postgres_types.py.
 
 from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize
@@ -26,11 +27,11 @@ cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
     OF_TEXT
     OF_BYTES
     OF_DATETIME = 12
-    OF_LIST = 17  # and all that follow
+    OF_LIST = 17  # this and all higher kinds are lists
     KINDS = 20
 
 cdef enum:
-    DIGITS_THAT_FIT = 18  # into an integer of 64 bits
+    DIGITS_THAT_FIT = 18  # decimal digits that always fit in an int64
 
 
 cdef inline bint is_naive_datetime(value) except -1:
@@ -58,13 +59,13 @@ cdef class SqlStatement:
     cdef bint returns_changed
     cdef object plain_value
     cdef readonly object types
-    cdef list chosen_types  # of `types`
+    cdef list chosen_types  # cached `types.chosen`
     cdef vector[Py_ssize_t] origins
     cdef readonly object shapes
     cdef bint is_uncached
     cdef public bint restarts_transaction
     cdef public bint only_counts_rows
-    cdef object loop  # asyncio makes a system call to find it
+    cdef object loop  # cached, because asyncio makes a system call to find it
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
@@ -89,7 +90,7 @@ cdef class SqlStatement:
                 raise ValueError("each parameter needs an origin")
 
     cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
-        """A call that is not sent yet. Raises TypeError for wrong values."""
+        """Bind the values, and return an unsent request. Raises TypeError for wrong values."""
         if len(values) != self.marks:
             raise TypeError(
                 f"the statement has {_counted(self.marks, 'placeholder')}, but got {_counted(len(values), 'value')}; "
@@ -119,12 +120,12 @@ cdef class SqlStatement:
 @cython.final
 cdef class Request(_Future):
     cdef SqlStatement statement
-    cdef SqlStatement origin  # the statement that was called, before it was shaped for the values
+    cdef SqlStatement origin  # the caller's statement, before its text was rewritten for the values
     cdef vector[Parameter] parameters
     cdef tuple values  # the parameters point into these objects, so the request keeps them alive
-    cdef list converted  # the same for values that were converted first, such as dates
-    cdef tuple unfitted  # the caller's values, while their statement's shape depends on a question to the server
-    cdef size_t size  # of the text and the data
+    cdef list converted  # keeps converted values alive, such as dates
+    cdef tuple unfitted  # the caller's values, while rewriting the statement waits for column types from the server
+    cdef size_t size  # bytes of the text and the parameters
     cdef int64_t limit_ns
     cdef Guard guard
     cdef bint only_prepares
@@ -186,7 +187,7 @@ cdef class Request(_Future):
         return self.set_data(parameter, Type.text, string_view(data, size))
 
     cdef bint take_types(self) except -1:
-        """Give the parameters the types that were chosen for PostgreSQL. Returns whether all have one."""
+        """Assign the known PostgreSQL types to the parameters. Return whether every parameter has a type."""
         if self.unfitted is not None:
             return self.fit_again()
         cdef SqlStatement statement = self.statement
@@ -206,7 +207,7 @@ cdef class Request(_Future):
         return is_complete
 
     cdef bint fit_again(self) except -1:
-        """Shape the statement anew, if MySQL has answered the question about its columns. Returns whether it has."""
+        """Rewrite the statement for its values using MySQL's column types. Return false if those are not known yet."""
         if self.origin.shapes.must_ask:
             return False
         cdef Request fitted = self.origin.request(self.unfitted, self.limit_ns, self.guard)

@@ -1,5 +1,5 @@
-# The rows of a load's inserts while they wait to be merged. Part of channels.pyx. What is rare is in
-# ycsbpy/databases/sql/merged_inserts.py.
+# Buffers the rows that a load inserts, and encodes them for bulk inserts. Part of channels.pyx. The uncommon cases are
+# in ycsbpy/databases/sql/merged_inserts.py.
 
 from cxx_channels cimport write_with_literals
 
@@ -35,8 +35,8 @@ cdef class Batch:
     cdef readonly Insert insert
     cdef readonly list values
     cdef readonly Py_ssize_t rows
-    cdef Py_ssize_t place  # among the batches
-    cdef uint64_t record  # the last one that has a row here
+    cdef Py_ssize_t place  # position in the list of batches
+    cdef uint64_t record  # the last record that added a row to this batch
 
 
 @cython.final
@@ -44,11 +44,11 @@ cdef class WaitingRows:
     cdef dict inserts
     cdef Py_ssize_t most_bytes
     cdef Py_ssize_t size
-    cdef list earlier_rows  # of the current record
+    cdef list earlier_rows  # the current record's rows, except the last one
     cdef Insert last_insert  # most records have one row, which then needs no list
     cdef tuple last_values
     cdef list batches
-    cdef dict last_batches  # of each insert
+    cdef dict last_batches  # the latest batch of each insert
     cdef uint64_t record
 
     def __init__(self, dict inserts not None, Py_ssize_t most_bytes):
@@ -130,7 +130,7 @@ cdef class WaitingRows:
         cdef Py_ssize_t place
         for place in range(batch.place + 1, len(self.batches)):
             later = self.batches[place]
-            if later.insert.table is None:  # its trigger or default may ask for the last id, also of another record
+            if later.insert.table is None:  # a trigger or default may read the last inserted id, even another record's
                 return False
             if later.record != self.record:
                 continue
@@ -181,7 +181,7 @@ def copy_data(Batch batch not None, list fields not None):
 
 
 cdef bint append_field(string& data, value, dict writers) except -1:
-    """Returns whether COPY can take the value."""
+    """Append a value in the text format of COPY. Return false if the value cannot be encoded."""
     cdef Py_ssize_t size = 0
     cdef const char* characters
     cdef int is_too_large = 0

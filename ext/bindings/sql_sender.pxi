@@ -1,5 +1,5 @@
-# The usual life of an operation's session and of its transactions. Part of channels.pyx. What is rare is in the
-# subclasses, in ycsbpy/databases/sql/sessions.py.
+# The fast path of an operation's SQL session and its transactions. Part of channels.pyx. The subclasses in
+# ycsbpy/databases/sql/sessions.py handle the uncommon cases.
 
 
 cdef class SqlSender:
@@ -9,7 +9,7 @@ cdef class SqlSender:
     cdef public object _connecting  # the task that makes a connection
     cdef public bint _has_committed
     cdef readonly bint _is_released
-    cdef dict known  # the statements of the sessions, by their texts
+    cdef dict known  # parsed statements by text, shared by all sessions
     cdef int64_t limit_ns
     cdef list transactions
 
@@ -56,7 +56,7 @@ cdef class SqlSender:
         return self.let_go()
 
     cdef ensure_begun(self):
-        """Called before each statement."""
+        """Do nothing. Transactions override this hook to send BEGIN before their first statement."""
 
     @cython.final
     cdef give_back(self):
@@ -105,7 +105,7 @@ cdef class TransactionSender(SqlSender):
     cdef public object _on_keys
     cdef readonly bint _has_begun
     cdef readonly bint _has_restarted
-    cdef bint has_statements  # of the user
+    cdef bint has_statements  # whether the user has sent a statement
 
     def __init__(self, SqlSender outer not None, isolation):
         self.sessions, self.known, self.limit_ns = outer.sessions, outer.known, outer.limit_ns

@@ -1,5 +1,5 @@
-# The operations of a scenario: which step each one is, and the call of its function. Part of workload.pyx. What is
-# rare is in ycsbpy/scenario/steps.py.
+# Chooses a scenario's operations and calls their functions. Part of workload.pyx. The uncommon cases are in
+# ycsbpy/scenario/steps.py.
 
 from cpython.contextvars cimport get_value
 
@@ -35,7 +35,7 @@ cdef class StepCall:
     cdef object _table
     cdef object _access
     cdef DrawSource _source
-    cdef dict _mode  # the arguments of `begin`; None if the step is no transaction
+    cdef dict _mode  # the arguments of `begin`; None without a transaction
     cdef bint _has_sessions
     cdef object _db_type
     cdef object _client
@@ -64,7 +64,7 @@ cdef class StepCall:
 
 @cython.final
 cdef class _Performance(_Relay):
-    """One operation of a step."""
+    """One execution of a scenario operation's function."""
 
     cdef StepCall step
     cdef uint64_t number
@@ -100,7 +100,7 @@ cdef class _Performance(_Relay):
         return self.step._result_of_error(self.db, error)
 
     cdef end(self):
-        self.db.begin_waiting()  # for ever, so that calls which are left behind add no own time
+        self.db.begin_waiting()  # never ended, so that leftover calls add no time to the scenario's code
         if self.client is not None:
             self.client.db = None
         if self.step._has_sessions:
@@ -116,7 +116,7 @@ cdef class RecordLoop(_Relay):
     cdef object blocks
     cdef uint64_t first  # the number of the first record
     cdef uint64_t size
-    cdef uint64_t count  # of the records that have ended
+    cdef uint64_t count  # records loaded so far
 
     def __init__(self, DbCalls db not None, function, DrawSource source not None, records, blocks):
         self.db, self.function, self.source, self.blocks = db, function, source, blocks

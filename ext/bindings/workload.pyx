@@ -1,11 +1,10 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/common/generators``, ``ext/common/pacing`` and ``ext/common/integrity``, and the path of an
-operation whose client is a coroutine. Types and docstrings are in ``workload.pyi``. They are one module, which compiles
-faster than four.
+"""Python bindings of ``ext/common/generators``, ``ext/common/pacing`` and ``ext/common/integrity``, and the fast path
+of coroutine clients. Types and docstrings are in ``workload.pyi``. One module compiles faster than four.
 
-The C++ code draws operations; this module converts them to Python objects. Keys and values are written directly into
-the returned ``bytes`` objects, and all operations share the same ``str`` objects for field names.
+The C++ code generates operations; this module converts them to Python objects. Keys and values are written directly
+into the returned ``bytes`` objects, and all operations share the same ``str`` objects for field names.
 """
 
 cimport cython
@@ -214,7 +213,8 @@ cdef class OperationSource:
         return self._source.get()
 
     def _capsule(self):
-        """The C++ object for the engine, which copies it. Copies share the counters of inserts and deletes."""
+        """Return a capsule with the C++ source, which the engine copies. Copies share the insert and delete
+        counters."""
         return PyCapsule_New(self.checked(), SOURCE_CAPSULE, NULL)
 
     def clone(self):
@@ -376,7 +376,7 @@ def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str 
 
 
 cdef enum:
-    NAMED = 1 << 25  # from this column on, a value begins with the name of its field and a byte that UTF-8 lacks
+    NAMED = 1 << 25  # from this column on, a value begins with its field's name and 0xFF, which UTF-8 never uses
 
 
 def encode_row(values, columns, cbool any_names=False):
@@ -452,7 +452,7 @@ cdef dict decoded(bytes data, list names, fields, cbool any_names):
 @cython.final
 cdef class RowResults:
     cdef list _names
-    cdef dict _whole  # with all names; to fill a copy is faster than to build a dict
+    cdef dict _whole  # template with all fields; copying it is faster than building a dict
     cdef tuple _found
     cdef object _result_type
     cdef object _missing
@@ -478,7 +478,7 @@ cdef class RowResults:
         return self.found_with(row)
 
     cdef object found_with(self, dict row):
-        """``found._replace(row=row)``, without the functions in Python and the tuples in between."""
+        """Return ``found._replace(row=row)``, without the cost of Python calls and temporary tuples."""
         cdef Py_ssize_t place, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
         for place in range(size):
@@ -488,7 +488,7 @@ cdef class RowResults:
         return result
 
     cdef dict whole_row(self, bytes data):
-        """None unless the row has exactly the configured fields, in order."""
+        """Decode a row that has exactly the configured fields, in order. Return None for any other row."""
         cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
         cdef dict row = PyDict_Copy(self._whole)
         cdef RowField field
@@ -539,7 +539,7 @@ cdef class Schedule:
         return self._schedule.end_ns()
 
     def _capsule(self):
-        """The C++ object for the engine, which copies it."""
+        """Return a capsule with the C++ schedule, which the engine copies."""
         return PyCapsule_New(&self._schedule, "ycsbpy.Schedule", NULL)
 
 
@@ -556,7 +556,7 @@ cdef class StrictData:
         return self._data.get()
 
     def _capsule(self):
-        """The C++ object, for the engine. It must not outlive this object."""
+        """Return a capsule with the C++ object, for the engine. It must not outlive this object."""
         return PyCapsule_New(self.checked(), "ycsbpy.StrictData", NULL)
 
     def save_log(self, bytes path not None, *, int64_t began_ns, int64_t ended_ns):
