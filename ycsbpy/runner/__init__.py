@@ -1,1 +1,1 @@
-"""Phases, pacing and clients: who calls the driver, and when."""
+"""Runs the phases of a benchmark: schedules operations, runs the clients, and collects their results."""

@@ -1,9 +1,9 @@
-"""Batches: one operation is one call for several records.
+"""Groups consecutive operations into batches, each sent as one driver call.
 
-A batch consists of ``batch.size`` consecutive operations; the last batch can have fewer. All have the kind that the mix
-selected for the first one. Each operation is otherwise drawn as without batches, so a load writes the same rows. The
-runner handles a batch like a single operation with a kind (``BATCH_READ``), a latency and an outcome. The outcome is
-the worst outcome of its records. If some records were written and others failed, it is ``UNKNOWN``.
+A batch has ``batch.size`` operations; the last batch can have fewer. All have the kind that the mix selected for the
+first one. Otherwise each operation is generated as without batches, so a load writes the same rows. The runner treats a
+batch as a single operation with a kind (``BATCH_READ``), a latency and an outcome. The outcome is the worst outcome of
+its records, or ``UNKNOWN`` if some records were written and others failed.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> 
 
 
 def draw_batch(workload: Workload, phase: Phase, number: int, size: int, count: int | None) -> list[Operation]:
-    """The operations of batch ``number``. ``count`` is the number of records in the phase, ``None`` for no limit."""
+    """Generate the operations of batch ``number``. ``count`` is the phase's record count, or ``None`` for no limit."""
     first = number * size
     end = first + size if count is None else min(first + size, count)
     leading = workload.draw(phase, first)
@@ -42,7 +42,7 @@ def draw_batch(workload: Workload, phase: Phase, number: int, size: int, count: 
 
 
 def whole(results: Sequence[Result], *, is_write: bool) -> Result:
-    """Return the result of a batch from the results of its records."""
+    """Combine the per-record results into one result for the batch."""
     worst = max(results, key=lambda result: result.outcome)
     some_done = any(result.outcome is Outcome.OK for result in results)
     if is_write and some_done and worst.outcome is Outcome.FAILED:
@@ -51,10 +51,10 @@ def whole(results: Sequence[Result], *, is_write: bool) -> Result:
 
 
 class BatchedWorkload(Workload):
-    """A workload whose operations are batches of operations of another workload."""
+    """Wraps a workload and groups its operations into batches."""
 
     def __init__(self, workload: Workload, size: int, count: int | None) -> None:
-        """``count`` is the number of records in the phase, ``None`` for no limit."""
+        """Wrap ``workload``. ``count`` is the number of records in the phase, or ``None`` for no limit."""
         self._workload = workload
         self._size = size
         self._count = count
@@ -70,7 +70,7 @@ class BatchedWorkload(Workload):
         return Operation(number, OpKind(rows[0].kind).batch, rows[0].key)
 
     def rows(self, operation: Operation) -> list[Operation]:
-        """The operations in a batch."""
+        """Return the single-record operations in a batch."""
         return self._rows[operation.number]
 
     def answered(self, operation: Operation, results: Sequence[Result]) -> Result:

@@ -22,7 +22,7 @@ INTERRUPTED = "interrupted"
 """The error name of operations that were interrupted in flight."""
 
 Methods = tuple["Callable[[Operation], Any]", ...]
-"""One function per ``OpKind``, in its order, that calls the driver. It returns what the driver does: a coroutine or a
+"""The function that calls the driver for each operation kind, indexed by ``OpKind``. Each returns a coroutine or a
 ``Result``."""
 
 _READS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
@@ -40,7 +40,7 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
 
 
 def with_own_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:
-    """Return the methods, with those that the workload provides itself."""
+    """Add the workload's custom calls to a table of driver methods."""
     by_kind = {**dict(enumerate(methods)), **own_calls_of(driver, workload, phase)}
     return tuple(by_kind.get(kind, _never) for kind in range(len(workload.kind_names)))
 
@@ -48,7 +48,7 @@ def with_own_calls(methods: Methods, driver: Driver | SyncDriver, workload: Work
 def own_calls_of(
     driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> Mapping[int, Callable[[Operation], Any]]:
-    """The calls that the workload provides itself. Raises ``NotSupportedError`` if the driver cannot make them."""
+    """Return the workload's custom calls by operation kind. Raises ``NotSupportedError`` if the driver is blocking."""
     own = workload.own_calls(driver, phase)
     if own and not isinstance(driver, Driver):
         raise NotSupportedError(f"the calls of {driver.name} block, and this workload needs coroutines")
@@ -98,19 +98,21 @@ def _never(op: Operation) -> Any:
 
 
 def checked(answer: object) -> Result:
-    """Return the answer of a driver. Raises ``TypeError`` if it is not a ``Result``."""
+    """Return a driver's return value unchanged, or raise ``TypeError`` if it is not a ``Result``."""
     if not isinstance(answer, Result):
         raise TypeError(f"the driver returned {answer!r:.80}, not a Result")
     return answer
 
 
 def abandoned(kind: int) -> Result:
-    """The result of an operation that was interrupted in flight. A write may have been done."""
+    """Return the result for an operation interrupted in flight: failed for a read, unknown for a write."""
     return Result(Outcome.FAILED if kind in _READS else Outcome.UNKNOWN, error=INTERRUPTED)
 
 
 def raised(kind: int, error: BaseException) -> Result:
-    """The result of an operation whose driver raised an exception, which the contract forbids. A write may have been
-    done. The run continues."""
+    """Convert a driver's exception to a result: failed for a read, unknown for a write.
+
+    The driver contract forbids exceptions, but the run continues.
+    """
     outcome = Outcome.FAILED if kind in _READS else Outcome.UNKNOWN
     return Result(outcome, error=f"raised_{type(error).__name__}", detail=str(error))

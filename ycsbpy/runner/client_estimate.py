@@ -1,12 +1,14 @@
-"""Decides whether more clients would help, and how many. The early warning, the reason of a missed target and the
-diagnosis all ask here.
+"""Estimates whether more clients would raise the throughput, and how many are needed.
 
-That all clients are busy is no evidence: they are whenever anything else is the limit. More of them help only if
-operations would not get slower by it, which means that they neither compete for keys nor queue in the cluster.
+The early warning, the explanation of a missed target rate and the diagnosis all use this module.
 
-By Little's law, ``rate * service time`` clients are busy on average. A few more are needed for random arrivals: with
-the number that ``needed`` returns, all clients are busy for at most 0.15 % of Poisson arrivals (Erlang's C formula).
-Service times grow with the load, so the number is a lower bound."""
+Busy clients alone prove nothing, because any other bottleneck also keeps them busy. More clients help only if
+operations neither compete for keys nor queue in the cluster.
+
+By Little's law, ``rate * service time`` clients are busy on average. Random arrivals need a few more: with the number
+that ``needed`` returns, at most 0.15 % of Poisson arrivals find all clients busy (Erlang's C formula). Service times
+grow with the load, so the number is a lower bound.
+"""
 
 from __future__ import annotations
 
@@ -42,39 +44,40 @@ if TYPE_CHECKING:
 __all__ = ["ClientEstimate", "has_slow_writes", "is_unsteady", "needed", "records_per_call", "too_few_clients"]
 
 _ENOUGH = 20
-"""Operations in a window from which its mean service time is used."""
+"""The minimum number of operations for a window's mean service time to be used."""
 _EARLY_WINDOWS = 60
 _STALL_NS = NS_PER_SECOND
-"""With an operation that took this long, the mean says little about the usual time."""
+"""A latency this high counts as a stall, which makes the mean unrepresentative."""
 _SLOWER = 1.5
-"""If the mean service time is above this multiple of that at the start, the cluster has become slower."""
+"""The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
 _FAILURES = ("-FAILED", "-UNKNOWN")
 _ALL_BUSY = 0.8
 _NOTABLE_SILENCE = 0.1
-"""If the server did not answer for this share of the time, the mean says nothing about the clients."""
+"""No client count is advised if the server was unresponsive for this fraction of the time, which distorts the mean."""
 _MOSTLY_OWN = 0.75
-"""If a scenario's own code or sleep has this share of the time, its clients hardly load the cluster."""
+"""If this fraction of the time is spent in a scenario's code or sleeps, its clients barely load the cluster."""
 _SLOW_WRITE_NS = 4_000_000
 """A write that takes this much longer than a read may wait for a slow sync."""
 _NOTABLE_WRITES = 0.4
-"""If slow writes take this share of all time, more clients are advised only if the cause was measured."""
+"""If slow writes take this fraction of the time, more clients are advised only if their cause was measured."""
 _MANY_CALLS = 20
-"""Calls or keys in one operation."""
+"""With this many calls or keys per operation, advice on clients is left to the final diagnosis."""
 _BEHIND_NS = 100_000_000
 _SPREAD, _SPREAD_WITH_ROOM = 2, 6
-"""Operations queue if the usual one takes this multiple of the fastest. The second is for stores that show no queue."""
+"""The ratio of median to minimum latency that indicates queueing. The higher one applies if server metrics show no
+queue."""
 _WITHOUT_TARGET = 4
-"""The multiple of the clients that is advised if there is no rate to compute their number from."""
+"""The factor by which to advise more clients when there is no target rate."""
 
 
 def needed(rate: float, service_ns: float) -> int:
-    """The number of clients that a rate needs."""
+    """Return the number of clients needed to sustain a rate at the given service time."""
     busy = rate * service_ns / NS_PER_SECOND
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
 
 
 def records_per_call(summary: Summary) -> float:
-    """The size of a batch. The steps of a scenario's load have blocks of different sizes, so there it is their mean."""
+    """Return the batch size, or the mean batch size for a scenario's load, whose steps use different sizes."""
     records = sum(summary.records_by_kind.values()) + skipped_records(summary.calls, summary.records_by_kind)
     return records / summary.accounting.ok if records and summary.accounting.ok else summary.batch
 
@@ -82,10 +85,12 @@ def records_per_call(summary: Summary) -> float:
 def too_few_clients(
     summary: Summary, stores: int = 1, *, has_room: bool | None = None, knows_writes: bool = False
 ) -> Finding | None:
-    """The advice of more clients, if there is evidence that they would help. ``has_room`` says whether the metrics of
-    the ``stores`` show that requests do not queue there; ``None`` if there are none. ``knows_writes`` says
-    that the server has measured what its writes wait for. The caller has ruled out the client's CPU, and that the phase
-    kept its target."""
+    """Return a finding that advises more clients, if there is evidence that they would help.
+
+    ``has_room`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``knows_writes`` is
+    whether the server measured what its writes wait for. The caller has already ruled out that the client was CPU-bound
+    or that the target rate was met.
+    """
     mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
     is_worthless = not summary.accounting.ok or has_problem(summary.problems, Kind.RECORDS_NOT_FOUND)
     if not mean_ns or is_worthless or contention(summary):
@@ -105,8 +110,8 @@ def too_few_clients(
 
 
 def has_slow_writes(summary: Summary) -> bool:
-    """Whether much of the time went into writes that may have waited for a slow disk or replica. Reads show how much of
-    a write's time is the network's."""
+    """Whether much of the time went into writes that may have waited for a slow disk or replica. Read latency serves as
+    the network baseline."""
     answered = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
     usual_ns = {kind: counts.value_at_percentile(50) for kind, counts in answered.items() if counts.total}
     writes = [kind for kind in usual_ns if _is_write(summary, kind)]
@@ -144,14 +149,14 @@ class ClientEstimate:
     """Warns once, early in a phase, if its clients are too few for its highest rate."""
 
     def __init__(self, plan: PhasePlan, observer: Observer, so_far: Callable[[], Summary]) -> None:
-        """``so_far`` returns the figures of the phase up to now."""
+        """Set up the check. ``so_far`` returns a summary of the phase up to now."""
         self._plan = plan
         self._observer = observer
         self._so_far = so_far
         self._is_decided = False
 
     def look(self, window: Window) -> None:
-        """Decide with the first window whose mean service time is known."""
+        """Check the client count once, at the first window that has a reliable mean service time."""
         if self._is_decided or not (service_ns := _steady_mean_ns(window)):
             return
         self._is_decided = True
@@ -188,7 +193,7 @@ class ClientEstimate:
 
 
 def _needs_diagnosis(summary: Summary) -> bool:
-    """Whether a scenario's calls may wait for locks, scan or be too many. Only the end of a phase shows that."""
+    """Whether a scenario may be limited by locks, scans or too many calls, which only the final diagnosis can show."""
     counts = sum(summary.calls.values(), CallCounts())
     if counts.own_ns - counts.own_in_transactions_ns >= _MOSTLY_OWN * _service_ns(summary):
         return False
@@ -203,7 +208,8 @@ def _reach(clients: int, service_ns: float, batch: float) -> str:
 
 
 def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:
-    """Whether the operations may wait for each other in the cluster. The first ones of a phase meet no queue."""
+    """Whether operations may be queueing in the cluster. The minimum latency is the baseline, because a phase starts
+    with no queue."""
     if summary.clients <= max(1, stores):
         return False
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
@@ -214,8 +220,8 @@ def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:
 
 
 def _steady_mean_ns(window: Window) -> float:
-    """The mean service time; 0 for a window with few operations or a stall, and for the very first, which includes the
-    warm-up of caches."""
+    """Return a window's mean service time, or 0 if it is unreliable: few operations, a stall, or the first window (cold
+    caches)."""
     total = window.get() if window.start_ns and window.has_histograms else None
     if total is None or total.count < _ENOUGH or total.service.max_ns >= _STALL_NS:
         return 0.0
@@ -243,5 +249,5 @@ def _is_mostly_own(summary: Summary) -> bool:
 
 
 def _highest_rate(summary: Summary) -> float:
-    """The most calls that were due in a second; 0 without a target."""
+    """Return the peak target rate in calls per second, or 0 without a target."""
     return max((rate for _, rate in summary.targets), default=summary.target or 0.0) / records_per_call(summary)

@@ -23,19 +23,20 @@ again."""
 
 
 class CommonStart:
-    """When the phases of a job begin. The first one begins at a given time, the next ones after the warm-up."""
+    """Synchronizes the start of phases across load generators. The first phase starts at a given time, the next after
+    the warm-up."""
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
-        """``first`` is called once, when the first phase is ready to begin. It returns the start in nanoseconds of the
-        monotonic clock."""
+        """Store ``first``, which returns the first phase's start time in monotonic nanoseconds. It is called once, when
+        that phase is ready."""
         self.late_ns = 0
-        """By how much the last phase missed its start."""
+        """How late the most recent phase started."""
         self._first = first
         self._next_ns: int | None = None
 
     @classmethod
     def at(cls, wall_ns: int) -> CommonStart:
-        """Begin at a time of the wall clock. The clocks of the machines must agree."""
+        """Create a common start at a wall-clock time. The machines' clocks must be synchronized."""
 
         async def first(clock: Clock) -> int:
             return clock.now_ns() + wall_ns - clock.wall_ns()
@@ -43,21 +44,25 @@ class CommonStart:
         return cls(first)
 
     async def agree(self, is_ok: bool) -> bool:
-        """Wait until all workers of a job have called this, and return whether ``is_ok`` for all of them. Shards
-        without workers cannot ask each other, so each gets its own answer."""
+        """Wait for all workers, and return whether ``is_ok`` is true for all of them.
+
+        Shards that were started separately cannot communicate, so each gets its own ``is_ok`` back.
+        """
         return is_ok
 
     async def share(self, value: Any) -> Any:
-        """Like ``agree``, but return the value of the first worker; ``None`` if that has ended."""
+        """Wait for all workers, and return the first worker's ``value``, or ``None`` if that worker has ended."""
         return value
 
     async def wait_to_connect(self) -> None:
-        """Wait until all workers have prepared their table. If no other connection comes between those of the clients,
-        a balancer spreads them evenly."""
+        """Wait until all workers have prepared their table.
+
+        The clients then connect with no other connections in between, so a load balancer spreads them evenly.
+        """
         await self.agree(is_ok=True)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
-        """Wait until the phase may begin, and return when it should have begun."""
+        """Wait for the phase's scheduled start, and return that scheduled time."""
         start_ns = await self._first(clock) if self._next_ns is None else self._next_ns
         self._next_ns = start_ns + round((plan.seconds or 0) * NS_PER_SECOND) + PAUSE_NS
         await clock.sleep_until_ns(start_ns)
@@ -65,6 +70,6 @@ class CommonStart:
 
 
 def start_text(wall_ns: int) -> str:
-    """Tell the user when the first phase begins, in the time zone of this machine."""
+    """Format the start time of the first phase for the user, in the local time zone."""
     wall_s = wall_ns / NS_PER_SECOND
     return f"begins at {datetime.fromtimestamp(wall_s, UTC).astimezone():%F %T %Z}, in {seconds(wall_s - time.time())}"

@@ -35,7 +35,7 @@ _QUIET_S = 5.0
 
 @dataclass(slots=True)
 class ConnectedClients:
-    """Where the clients of a phase run, and from where they get their operations."""
+    """The connected clients of a phase, in the native engine or in Python, and their source of operations."""
 
     plan: PhasePlan
     workload: Workload
@@ -44,7 +44,7 @@ class ConnectedClients:
     stop: StopSignal
     engine: ReadyEngine | None = None
     look_ahead: LookAhead | None = None
-    """Draws for the engine, unless the engine draws by itself."""
+    """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
     why_python: str = ""
 
     async def use_python(self, reason: str) -> None:
@@ -79,7 +79,8 @@ async def connected_clients(
     *,
     draws: bool = True,
 ) -> AsyncIterator[ConnectedClients]:
-    """Connect the clients while the block runs. Without ``draws``, no operation is drawn, and they cannot run."""
+    """Keep a phase's clients connected within the ``with`` block. If ``draws`` is false, no operations are generated,
+    so the clients cannot run."""
     clients = ConnectedClients(plan, workload, driver, path, stop)
     reason = not_native(driver, workload, plan)
     async with AsyncExitStack() as stack:
@@ -94,7 +95,8 @@ async def connected_clients(
 async def _connect_engine(
     clients: ConnectedClients, path: NativePath, sinks: Sinks, stack: AsyncExitStack, *, draws: bool
 ) -> str:
-    """Return why the engine cannot run the clients after all, or an empty string."""
+    """Connect the clients in the native engine. Return the reason if the engine cannot run them, or else an empty
+    string."""
     from ycsbpy.runner.engine import ready_engine
 
     plan, workload, ahead = clients.plan, clients.workload, None
@@ -111,7 +113,7 @@ async def _connect_engine(
     try:
         clients.engine = await stack.enter_async_context(ready_engine(plan, workload, path, clients.stop, sinks, queue))
     except NeedsPythonError as error:
-        if statements:  # a scenario's coroutines would log in in the same way
+        if statements:  # no fallback: a scenario in Python uses the same login
             raise
         return str(error)
     if draws and ahead is not None:

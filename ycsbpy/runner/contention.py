@@ -1,4 +1,5 @@
-"""Finds out whether the clients of a phase competed for the same keys. More clients would then lose more often."""
+"""Detects whether the clients of a phase competed for the same keys, in which case more clients would only add
+conflicts."""
 
 from __future__ import annotations
 
@@ -18,12 +19,12 @@ __all__ = ["Lost", "conflicts_met", "contention", "failed_by_conflicts", "lost_a
 _NOTABLE = 0.1
 _FEWEST = 5
 _RARE = 0.01
-"""Lost attempts with a smaller share of all time do not limit the rate."""
+"""Conflicts that waste less than this fraction of the total time do not limit the throughput."""
 _ERRORS = CONFLICTS | {"locked"}
 
 
 class Lost(NamedTuple):
-    """The attempts that an operation of a scenario has lost to other clients, and about how long they took in all."""
+    """The estimated time that a scenario's operation wasted on conflicts with other clients, and a description."""
 
     operation: str
     wasted_ns: float
@@ -31,7 +32,7 @@ class Lost(NamedTuple):
 
 
 def contention(summary: Summary) -> str:
-    """The evidence that the clients competed; empty if there is none."""
+    """Describe the evidence that clients competed for keys; empty if there is none."""
     if summary.clients < 2:
         return ""
     all_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
@@ -48,8 +49,8 @@ def contention(summary: Summary) -> str:
 
 
 def lost_attempts(summary: Summary) -> list[Lost]:
-    """The operations that lose many swaps or repeat many transactions; the one that wastes the most time is first."""
-    if summary.clients < 2:  # its swaps lose on purpose, for example to insert only what is absent
+    """Return the operations with many failed compare-and-swaps or transaction retries, the most wasteful first."""
+    if summary.clients < 2:  # a single client's swaps fail on purpose, as in insert-if-absent
         return []
     found = []
     for name, counts in summary.calls.items():
@@ -67,7 +68,7 @@ def lost_attempts(summary: Summary) -> list[Lost]:
 
 
 def share_of_lost_attempts(summary: Summary, operation: str) -> float:
-    """How many of the attempts of one kind of operation were repeated or failed because of another client."""
+    """Return the fraction of an operation's attempts that were retried or failed because of a conflict."""
     counts, done = summary.calls.get(operation, CallCounts()), summary.by_kind[operation].done
     failed = sum(error.count for error in summary.errors if error.error in _ERRORS and error.kind == operation)
     lost = counts.repeated_transactions + (counts.lost_swaps if summary.clients > 1 else 0)
@@ -75,11 +76,11 @@ def share_of_lost_attempts(summary: Summary, operation: str) -> float:
 
 
 def failed_by_conflicts(summary: Summary) -> int:
-    """How many operations failed because of another transaction."""
+    """Count the operations that failed because of a conflict with another transaction."""
     return sum(error.count for error in summary.errors if error.error in _ERRORS)
 
 
 def conflicts_met(summary: Summary) -> int:
-    """How often operations met another transaction, whether they were repeated or failed."""
+    """Count the conflicts with other transactions, whether the operation was then retried or failed."""
     failed = summary.attempts.failed if summary.attempts else {}
     return max(sum(failed.get(name, 0) for name in _ERRORS), failed_by_conflicts(summary))

@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 __all__ = ["run_coroutines"]
 
 _NEEDED_BY_SHORTCUT = ("_enter_task", "_leave_task")
-"""Private functions of asyncio. Without them, each call of a scenario takes a little more CPU time."""
+"""The private asyncio functions that ``Shortcut`` needs. Without them, each scenario call takes slightly more CPU
+time."""
 
 
 async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
@@ -68,7 +69,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
 
 
 class _Clients(ClientLoop):
-    """The clients of one phase."""
+    """Runs the clients of one phase as asyncio tasks."""
 
     def __init__(self, phase: PhaseState, methods: Methods) -> None:
         self._phase = phase
@@ -89,7 +90,8 @@ class _Clients(ClientLoop):
                 task.cancel()
 
     def start(self, number: int) -> asyncio.Task[None]:
-        """Start one client. Those of a scenario mostly await calls of the engine, which take a shortcut."""
+        """Start one client's task. A scenario's client is wrapped in ``Shortcut``, which makes awaiting native engine
+        calls cheaper."""
         client = self.run_one(number)
         if self._phase.tallies and all(hasattr(asyncio, name) for name in _NEEDED_BY_SHORTCUT):
             return asyncio.create_task(Shortcut(client))
@@ -108,7 +110,7 @@ class _Clients(ClientLoop):
                 task = asyncio.current_task()
                 while True:
                     try:
-                        if task in self._cancelled_by_others:  # which has ended the native loop
+                        if task in self._cancelled_by_others:  # the cancellation ended the native loop
                             self._cancelled_by_others.remove(task)
                             await asyncio.sleep(0)
                         await self.run(place)
@@ -122,17 +124,17 @@ class _Clients(ClientLoop):
                 place.leave()
 
     def _result_of_answer(self, answer: object) -> Result:
-        """The result for a driver's answer of an unexpected type. The native loop calls this."""
+        """Validate a driver's return value whose type is unexpected. Called from the Cython client loop."""
         return checked(answer)
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
-        """The result of a call that has raised an exception or was cancelled. The native loop calls this."""
+        """Convert an exception or cancellation of a driver call to a result. Called from the Cython client loop."""
         if isinstance(error, asyncio.CancelledError) and not self._survives_cancellation():
             return abandoned(kind)
         return raised(kind, error)
 
     def _survives_cancellation(self) -> bool:
-        """Let the current client go on, unless the runner itself has cancelled it. Returns whether it goes on."""
+        """Undo the current client's cancellation, unless the runner caused it. Return whether the client continues."""
         task = asyncio.current_task()
         if self._phase.stop.forced or self._is_aborted or task is None:
             return False
@@ -141,8 +143,10 @@ class _Clients(ClientLoop):
         return True
 
     async def wait_for_all(self, tasks: list[asyncio.Task[None]]) -> None:
-        """Wait for all tasks. A second stop may have cancelled some, also between two operations. If one raises (which
-        is a bug) or the caller is cancelled, end the others first."""
+        """Wait for all client tasks, including those that a forced stop cancelled during or between operations.
+
+        If a task raises (a bug) or the caller is cancelled, the other tasks are cancelled and awaited first.
+        """
         try:
             ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
             for task in ended:

@@ -29,13 +29,13 @@ class NotBegun(NamedTuple):
 
 
 class Dispenser(Turns):
-    """Hands out the numbers of ``count`` operations, or without limit if that is ``None``.
+    """Hands out operation numbers to clients: ``count`` of them, or without limit if that is ``None``.
 
-    If several load generators share the phase, it hands out the numbers of one ``shard``. ``schedule`` is that of the
-    whole phase; all counts are those of the shard.
+    If several load generators share the phase, only the numbers of one ``shard`` are handed out. ``schedule`` covers
+    the whole phase, but all counts are per shard.
 
-    A client *takes* a number, asks when it may *start*, waits until then, and *begins* the operation if the phase has
-    not ended. ``catch_up`` says what happens to operations that are more than ``LATE_NS`` late: ``burst``, ``paced`` or
+    A client calls ``take`` for a number, waits until its ``start_ns``, and calls ``begin``, which fails if the phase
+    has ended. ``catch_up`` is the policy for operations that are more than ``LATE_NS`` late: ``burst``, ``paced`` or
     ``none``.
     """
 
@@ -64,8 +64,10 @@ class Dispenser(Turns):
         return NotBegun(planned, due - self.begun, planned - due)
 
     def waits(self) -> Iterable[tuple[int, int]]:
-        """How long operations have waited that were due before the end of the phase and did not begin, as pairs of a
-        time in nanoseconds and a number of operations. Those that were given up before are not included."""
+        """Return ``(wait_ns, count)`` pairs for the operations that were due but still waiting when the phase ended.
+
+        Operations that were dropped earlier are excluded.
+        """
         if self.schedule is None:
             return ()
         numbers = self.shard.numbers(self.begun + self.given_up, self.not_begun().dropped - self.given_up)

@@ -1,4 +1,4 @@
-"""Judges each window of a running phase by its objectives, and ends a phase that misses them for too long."""
+"""Evaluates SLOs on each time window of a running phase, and aborts a phase that misses them for too long."""
 
 from __future__ import annotations
 
@@ -25,10 +25,11 @@ __all__ = ["LiveObjectives"]
 
 
 class LiveObjectives:
-    """A sink of windows. ``verdicts`` are those of the last window, and ``problem`` says why the phase was ended."""
+    """Evaluates SLOs while a phase runs. ``verdicts`` covers the latest window, and ``problem`` is set if the phase was
+    aborted."""
 
     def __init__(self, plan: PhasePlan, stop: StopSignal, target_at: Callable[[int], float | None]) -> None:
-        """``target_at`` returns the target rate at a time since the start of the phase."""
+        """Set up the monitor. ``target_at`` returns the target rate at a time since the start of the phase."""
         self.verdicts: tuple[Verdict, ...] = ()
         self.problem: Problem | None = None
         self._plan = plan
@@ -37,10 +38,10 @@ class LiveObjectives:
         self._met_ns = 0
 
     def begin(self, started_wall_ns: int) -> None:
-        """The phase begins."""
+        """Do nothing. ``WindowSink`` requires this method."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Judge a window."""
+        """Evaluate the SLOs on one time window, and abort the phase if they have been missed for too long."""
         seconds = (end_ns - start_ns) / NS_PER_SECOND
         if seconds <= 0:
             return

@@ -1,14 +1,14 @@
-"""Draws the operations of a ``Workload`` class or a trace ahead of their time, so that the native engine can send them.
+"""Generates the operations of a ``Workload`` class or a trace in advance, so that the native engine can send them.
 
-``draw`` is called in order, once for each number, and on the event loop's thread, as it is for clients in Python. The
-engine never waits for that thread, so a slow ``draw`` delays the beginning of operations, but no answer.
+``draw`` is called in order, once for each number, and on the event loop's thread, just as for clients in Python. The
+engine never blocks on that thread, so a slow ``draw`` delays the start of operations, but not their responses.
 
-The queue ends before an operation that only the database's Python driver can judge, such as one with a value that is
-no ``bytes``. The engine sends all earlier ones, and clients in Python do the rest of the phase (``rest_in_python``).
+The queue ends before the first operation that needs the Python driver, such as one with a value that is not ``bytes``.
+The engine sends all earlier operations, and clients in Python run the rest of the phase (``rest_in_python``).
 
-A workload may number its inserts in the order of the calls. It would then count inserts that a time limit keeps from
-being sent, and later phases would look for their records. So in a phase with a time limit, the first insert is drawn
-twice. If the two differ, the queue ends there too, and the clients in Python draw nothing ahead.
+A workload may number its inserts in call order. It would then count inserts that were never sent because the time ran
+out, and later phases would read those missing records. In a timed phase, the first insert is therefore generated twice.
+If the two differ, the queue ends there too, and the clients in Python generate nothing in advance.
 """
 
 from __future__ import annotations
@@ -42,20 +42,20 @@ if TYPE_CHECKING:
 __all__ = ["LookAhead"]
 
 AHEAD_BYTES = 4 << 20
-"""No further block is drawn while the queue has this size: about 40,000 reads, or 3,000 of YCSB's inserts."""
+"""The queue size at which generation pauses: about 40,000 reads, or 3,000 YCSB inserts."""
 _TRIAL = 1000
-"""If one of so many first operations needs Python, the whole phase runs there."""
+"""The number of initial operations to check. If any of them needs Python, the whole phase runs in Python."""
 _HEAD_START_S = 0.2
-"""The most time for the trial, and again for filling the queue before the phase starts."""
+"""The time limit for each of two steps before a phase: checking the first operations, and filling the queue."""
 _ENDLESS = 2**62
 
 
 class _NumberedInsertsError(Exception):
-    """Ends a block at the first insert of a workload that numbers its inserts in the order of the calls."""
+    """Stops generation at the first insert, if the workload's insert keys depend on call order."""
 
 
 class LookAhead:
-    """Draws the operations of one phase into the ``queue``, from which the engine takes them."""
+    """Generates a phase's operations in advance into ``queue``, from which the native engine takes them."""
 
     def __init__(
         self,
@@ -65,7 +65,8 @@ class LookAhead:
         path: NativePath,
         statements: SingleStatements | None = None,
     ) -> None:
-        """A scenario's ``statements`` replace the operations of the workload."""
+        """Create the queue. If given, a scenario's ``statements`` are generated instead of the workload's
+        operations."""
         self._plan, self._workload = plan, workload
         self._times = plan.recorded or due_times(plan)
         self.queue = OperationQueue(
@@ -74,7 +75,7 @@ class LookAhead:
             most_bytes=AHEAD_BYTES,
             blind_updates=bool(workload.blind_updates),
             keeps_key_order=workload.key_order is not None and plan.batch == 1,
-            has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # those of a replay
+            has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
             due_ns=None if plan.recorded is None else plan.recorded.due_ns,
         )
         self._count = self._needed_count()
@@ -86,15 +87,16 @@ class LookAhead:
         elif plan.seconds is not None and plan.engine != "native" and not is_trace:
             self._draw = self._draw_until_first_insert
         self._numbered_inserts: list[Any] = []
-        """Both draws of the first insert, if they differ."""
+        """The results of generating the first insert twice, if they differ."""
         self._is_over = False
         self._error: Exception | None = None
         self._not_sent: list[Any] = []
-        """What ``_draw`` has returned, and the engine will not send."""
+        """Operations that were generated but that the engine will not send."""
         self._watch = DrawingWatch(is_paced=self._times is not None)
 
     def _needed_count(self) -> int:
-        """How many operations the phase can reach. The first one that is due after its end lets it last until then."""
+        """Return how many operations to generate. A timed phase gets one that is due after its end, so that it lasts
+        its full time."""
         plan = self._plan
         count = _ENDLESS if plan.operations is None else plan.operations
         if self._times is None or plan.seconds is None:
@@ -104,10 +106,10 @@ class LookAhead:
     def _draw_batch(self, phase: Phase, number: int) -> list[Operation]:
         return draw_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
 
-    # -- drawing
+    # -- generating
 
     def _draw_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Draw, and find out at the first insert whether a second call gives another one."""
+        """Generate an operation. The first insert is generated twice, to detect keys that depend on call order."""
         drawn = self._draw_once(phase, number)
         if self._draw is self._draw_once or not (keys := _inserted_keys(drawn)):
             return drawn
@@ -120,8 +122,10 @@ class LookAhead:
         raise _NumberedInsertsError
 
     def draw_trial(self) -> str:
-        """Draw the first operations, and keep them in case the phase runs in Python after all. Return why it must, or
-        an empty string."""
+        """Generate the first operations, and return why the engine cannot send them, or an empty string.
+
+        The operations are kept in case the phase falls back to Python.
+        """
 
         def draw_and_keep(phase: Phase, number: int) -> Any:
             drawn = self._draw(phase, number)
@@ -142,7 +146,7 @@ class LookAhead:
             self._draw_block(draw, count)
 
     async def drawing_for(self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState) -> EngineResult:
-        """Run the engine, and draw until it has ended."""
+        """Run the native engine, and keep its queue of operations filled until it finishes."""
         drawing = asyncio.create_task(self._keep_drawing(state))
         try:
             with self._watch:
@@ -172,20 +176,20 @@ class LookAhead:
             loop.remove_reader(self.queue.room_fd())
 
     def _draw_block(self, draw: Callable[[Phase, int], Any], count: int) -> int:
-        """Add a block to the queue, but not beyond ``count`` operations in all. Return since when a client has waited
-        for it; 0 if none has."""
+        """Generate and enqueue a chunk of operations, up to ``count`` in total. Return when a client began waiting for
+        it, or 0."""
         plan, queue = self._plan, self.queue
         try:
             queue.draw_block(draw, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1)
         except _NumberedInsertsError:
-            pass  # ``_obstacle`` tells it
+            pass  # ``_obstacle`` reports it
         except Exception as error:  # noqa: BLE001  ``reason_for_python`` raises it, if the phase gets that far
             self._error = error
         self._is_over = self._error is not None or bool(self._obstacle()) or queue.count == self._count
         return queue.put_block()
 
     def _count_delay(self, state: PhaseState, place: int, waiting_since_ns: int) -> None:
-        """Count the time that a client has waited for the operation at this place in the queue."""
+        """Record how long a client waited for the operation at this queue index to be generated."""
         schedule, deadline_ns = state.dispenser.schedule, state.dispenser.deadline_ns
         due_ns = 0 if schedule is None else schedule.due_ns(self._number_at(place))
         now_ns = state.clock.now_ns()
@@ -197,8 +201,10 @@ class LookAhead:
     # -- after the engine has ended
 
     def reason_for_python(self, state: PhaseState) -> str:
-        """Why clients in Python must continue the phase; an empty string if it is over. Raises what ``draw`` has
-        raised, if the phase has reached that operation."""
+        """Return why the phase must continue in Python, or an empty string if the phase is over.
+
+        Re-raises an exception from the workload's ``draw`` if the phase reached that operation.
+        """
         if self._workload.key_order is not None:
             self._workload.key_order.waits += self.queue.key_waits()
         if not self.queue.is_used_up():
@@ -208,7 +214,8 @@ class LookAhead:
         return "" if _has_ended(state) else self._obstacle()
 
     def rest_in_python(self) -> Workload:
-        """The workload for clients in Python. It first returns the operations that were drawn, but not sent."""
+        """Return the workload for continuing in Python. It starts with the operations that were generated but not
+        sent."""
         drawn = self._not_sent
         if not drawn and self.queue.obstacle:
             drawn = [self.queue.refused]
@@ -226,7 +233,7 @@ class LookAhead:
 
 
 class _ContinuedWorkload(Workload):
-    """A workload whose next operations have been drawn already."""
+    """A workload wrapper that first returns the operations that were already generated."""
 
     def __init__(self, workload: Workload, drawn: Iterable[Operation], *, draws_late: bool) -> None:
         self._workload, self._drawn = workload, deque(drawn)
@@ -250,13 +257,13 @@ def _has_ended(state: PhaseState) -> bool:
 
 
 def _inserted_keys(drawn: Any) -> list[bytes]:
-    """The keys that an operation or a batch inserts."""
+    """Return the keys that an operation or a batch inserts."""
     rows = drawn if type(drawn) is list else [drawn]
     return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
 
 
 def _snapshot(drawn: Any) -> Any:
-    """A copy of an operation or a batch, because the next ``draw`` may change the same objects."""
+    """Copy an operation or a batch, because the workload may reuse its objects for the next operation."""
     if type(drawn) is list:
         return [_snapshot(row) for row in drawn]
     if type(drawn) is not Operation or drawn.key is None:

@@ -18,7 +18,7 @@ __all__ = ["check_python_allowed", "not_native", "operations_of"]
 
 
 def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
-    """Why the engine cannot run the clients of a phase; an empty string if it can. The driver need not be open."""
+    """Return why the native engine cannot run a phase, or an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
     statements = workload._ycsbpy_single_statements(driver, plan.phase)  # noqa: SLF001  ours
@@ -33,11 +33,12 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
 
 
 def _why_results_are_needed(workload: Workload) -> str:
-    """Why a workload must see the result of each operation, which the engine does not give it."""
+    """Return why a workload needs each operation's result, which the native engine cannot provide; empty if it does
+    not."""
     if (own_calls := _function_of(workload.own_calls)) is not Workload.own_calls:
         from ycsbpy.workload.trace import ReplayWorkload
 
-        if own_calls is not ReplayWorkload.own_calls:  # the engine has TTLs
+        if own_calls is not ReplayWorkload.own_calls:  # the engine supports a replay's TTLs
             return "the workload makes its own calls"
     if workload.checks:
         return "the workload checks each response (check)"
@@ -49,10 +50,10 @@ def _why_results_are_needed(workload: Workload) -> str:
 
 
 def _why_not_drawn_ahead(workload: Workload, plan: PhasePlan) -> str:
-    """Any other reason why Python cannot draw the operations in advance and leave the rest to the engine."""
+    """Return why the operations cannot be generated in advance for the native engine, or an empty string."""
     if len(workload.kind_names) < len(KIND_NAMES):
         return "the workload names only some kinds of operations (kind_names)"
-    if workload.appends_from and plan.phase == Phase.WARMUP:  # it would end with inserts that are drawn, but not sent
+    if workload.appends_from and plan.phase == Phase.WARMUP:  # its last generated inserts would not be sent
         return "a warm-up must leave no gap among the workload's inserts (appends_from)"
     if plan.batch > 1 and not workload.batches:
         return "the workload generates no batches"
@@ -64,7 +65,8 @@ def _function_of(method: object) -> object:
 
 
 def check_python_allowed(reason: str, workload: Workload, plan: PhasePlan) -> None:
-    """Raise ``NotSupportedError`` if the phase needs the engine. ``reason`` is why that cannot run it."""
+    """Raise ``NotSupportedError`` if the phase must not fall back to Python. ``reason`` is why the native engine cannot
+    run it."""
     if workload.strict_data is not None:
         raise NotSupportedError(f"dataintegrity: strict needs the native engine, but {reason}")
     if plan.engine == "native":
@@ -72,5 +74,5 @@ def check_python_allowed(reason: str, workload: Workload, plan: PhasePlan) -> No
 
 
 def operations_of(workload: Workload, phase: Phase) -> frozenset[str]:
-    """The names of the operations that can occur in a phase. Batches have those of their records."""
+    """Return the names of the operations that can occur in a phase, without any ``BATCH_`` prefix."""
     return frozenset(name.removeprefix("BATCH_") for name in workload.operation_names(phase))

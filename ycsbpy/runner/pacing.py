@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["CATCH_UP", "LATE_NS", "Schedule", "due_times"]
 
 CATCH_UP = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
-"""What happens to operations that are more than ``LATE_NS`` late, by its name in the configuration."""
+"""The policies for operations that are more than ``LATE_NS`` late, by configuration value."""
 
 _GROUPS = 1000
 _WIDEST = 2**63
@@ -57,7 +57,8 @@ def _native_times(plan: PhasePlan) -> native.Schedule | None:
 
 
 class _BlockTimes:
-    """Has the methods of the native ``Schedule``, for blocks of different sizes. Each is due with its first record."""
+    """A schedule for batches of varying size, with the native ``Schedule``'s interface. A batch is due when its first
+    record is."""
 
     def __init__(self, of_records: native.Schedule, plan: PhasePlan) -> None:
         self._of_records, self._plan = of_records, plan
@@ -73,12 +74,12 @@ class _BlockTimes:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
-        """In blocks of the plan's ``batch``."""
+        """Return the target rate in full-size batches per second."""
         return self._of_records.rate_at(offset_ns) / self._plan.batch
 
 
 class Schedule:
-    """The due times of operations 0, 1, 2, … on the clock of ``start_ns``."""
+    """Maps operation numbers to absolute due times, for a phase that starts at ``start_ns``."""
 
     __slots__ = ("start_ns", "times")
 
@@ -87,16 +88,18 @@ class Schedule:
         self.start_ns = start_ns
 
     def due_ns(self, number: int) -> int:
-        """When operation ``number`` is due."""
+        """Return the time at which operation ``number`` is due."""
         return self.start_ns + self.times.due_ns(number)
 
     def due_before(self, now_ns: int) -> int:
-        """How many operations are due before ``now_ns``."""
+        """Count the operations that are due before ``now_ns``."""
         return self.times.due_before(now_ns - self.start_ns)
 
     def waits(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
-        """How long these operations have waited until ``end_ns``: pairs of a time in nanoseconds and a number of
-        operations, the longest wait first. Large numbers are grouped, with each group's longest wait."""
+        """Yield ``(wait_ns, count)`` pairs for operations that are still waiting at ``end_ns``, the longest wait first.
+
+        Many operations are combined into groups, each with its longest wait.
+        """
         count = len(numbers)
         groups = min(count, _GROUPS)
         for group in range(groups):

@@ -1,6 +1,6 @@
-"""Who runs a phase: this process (``run_here``), or workers (``fleet``).
+"""The interface for running a phase, either in this process (``run_here``) or on workers (``fleet``).
 
-A watcher is a ``PhaseRunner`` around another one. A ``Search`` calls a ``PhaseRunner`` once for each of its steps.
+Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``Search`` calls a ``PhaseRunner`` once per step.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ __all__ = ["PhaseOrder", "PhaseRunner", "Search", "run_here"]
 
 @dataclass(frozen=True, slots=True)
 class PhaseOrder:
-    """A phase to run, and who follows it. The fields are the arguments of ``run_phase``."""
+    """A request to run a phase. The fields are the arguments of ``run_phase``."""
 
     plan: PhasePlan
     workload: Workload
     driver: Driver | SyncDriver | None
-    """``None`` if workers run the phase, because each worker has its own driver."""
+    """The open driver, or ``None`` if workers run the phase with their own drivers."""
     clock: Clock
     stop: StopSignal = field(default_factory=StopSignal)
     observer: Observer = field(default_factory=Silent)
@@ -41,7 +41,7 @@ class PhaseOrder:
     say: Callable[[str], None] = lambda _: None
 
     def with_observer(self, observer: Observer) -> PhaseOrder:
-        """The same order with one more observer."""
+        """Return a copy with an additional observer."""
         return replace(self, observer=Observers(self.observer, observer))
 
 
@@ -49,7 +49,7 @@ PhaseRunner = Callable[[PhaseOrder], Awaitable[Summary]]
 """Runs a phase, and returns its summary. Failed operations and stops are in the summary; they raise nothing."""
 
 Search = Callable[[PhaseRunner, PhaseOrder], Awaitable[Summary]]
-"""Runs several variants of a phase, and returns the summary that stands for all of them."""
+"""Runs several variants of a phase, as a capacity search does, and returns one representative summary."""
 
 
 async def run_here(order: PhaseOrder) -> Summary:

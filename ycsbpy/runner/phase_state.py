@@ -1,4 +1,4 @@
-"""What the clients of one phase share, and the result that they return.
+"""The state that the clients of one phase share, and the result that they return.
 
 Three modules run the clients of a phase: ``coroutines`` on the event loop, ``threads`` on OS threads, and ``engine`` in
 C++. They import this module. ``phases`` imports them, selects one, and turns its result into a summary.
@@ -37,19 +37,19 @@ if TYPE_CHECKING:
 __all__ = ["NOT_STARTED", "AnswerChecks", "ClientsResult", "PhaseState"]
 
 NOT_STARTED = Result(Outcome.FAILED, error="not_started")
-"""The result of an operation that was drawn and did not begin because the phase ended first."""
+"""The result of an operation that was generated but not started, because the phase ended first."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientsResult:
-    """What the clients of a phase return when all of them have ended."""
+    """The end time and client-side statistics of a phase, once all its clients have finished."""
 
     ended_ns: int
     """When the last operation ended; the start of the phase if there was none."""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
     delays: DelayWatch | DrawingWatch | ThreadsWatch | None = None
-    """Knows whether Python has delayed the operations."""
+    """The monitor that reports whether Python delayed the operations."""
 
 
 class PhaseState:
@@ -67,8 +67,8 @@ class PhaseState:
         in_engine: bool = False,
         origin_ns: int | None = None,
     ) -> None:
-        """``in_engine`` is True if the native engine runs the phase. It forms batches itself. ``origin_ns`` is when the
-        phase starts, by default now."""
+        """Start the phase at ``origin_ns``, by default now. ``in_engine`` means that the native engine runs it and
+        forms the batches."""
         self.plan = plan
         self.workload = workload
         self.driver = driver
@@ -93,25 +93,25 @@ class PhaseState:
         self.errors = ErrorLog(self.workload.kind_names)
         self.checks = AnswerChecks(self.errors)
         self.tallies: dict[str, Tally] = {}
-        """What the calls of a scenario's operations have done, by their names."""
+        """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[Client] = []
         self.retries: InsertRetries | None = None
         if plan.insert_retries.limit or plan.insert_retries.backoff:
             self.retries = InsertRetries(plan, workload, clock, deadline)
 
     def draw_in_python(self, workload: Workload) -> None:
-        """Let clients in Python take their operations from this workload."""
+        """Set the workload for clients in Python, wrapping it in batches if necessary."""
         if self.plan.batch > 1 and workload._ycsbpy_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batches(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
         self.workload = workload
 
     def call_counts(self) -> dict[str, CallCounts]:
-        """The tallies so far, of the operations that have occurred."""
+        """Return a snapshot of the database call statistics for each scenario operation that has run."""
         return {name: _counts_of(tally) for name, tally in self.tallies.items() if any(tally.sums.values())}
 
     def operations_in_flight(self) -> dict[object, str]:
-        """The name of each operation of a scenario that is in flight, by its ``db``."""
+        """Map the ``Db`` handle of each running scenario operation to the operation's name."""
         names: dict[object, str] = {tally: name for name, tally in self.tallies.items()}
         running = (client.db for client in self.scenario_clients if client.db is not None)
         return {db: names.get(db._tally, "") for db in running}  # noqa: SLF001  hidden from users
@@ -129,14 +129,15 @@ def _counts_of(tally: Tally) -> CallCounts:
     places = getattr(tally.statements, "places", {})
     statements = {text: _frozen(each, places.get(text, ())) for text, each in tally.statements.items() if each.count}
     key_calls = {name: _frozen(each, each.places) for name, each in tally.key_calls.items() if each.count}
-    if key_calls.keys() == {"commit"}:  # of a transaction of statements, which have it too
+    if key_calls.keys() == {"commit"}:  # an SQL commit, already counted among the statements
         key_calls = {}
     events, expected = dict(tally.events), dict(tally.expected)
     return CallCounts(**_sums_of(tally), events=events, expected=expected, statements=statements, key_calls=key_calls)
 
 
 def _sums_of(tally: Tally) -> dict[str, Any]:
-    """What ``Db`` has counted, and what the sessions have counted for commands."""
+    """Return an operation's counters, including the keys and bytes that its statements and commands counted
+    separately."""
     sums = dict(tally.sums)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
@@ -148,8 +149,10 @@ def _frozen(counts: Any, places: Iterable[str]) -> StatementCounts:
 
 
 class AnswerChecks:
-    """Checks the data of answers and counts errors, for clients that run in Python. ``violations`` are the answers
-    with wrong data, also those that the engine has found."""
+    """Verifies returned data and counts errors, for clients in Python.
+
+    ``violations`` counts the responses with wrong data, including those that the native engine found.
+    """
 
     def __init__(self, errors: ErrorLog) -> None:
         self._errors = errors
@@ -157,8 +160,11 @@ class AnswerChecks:
         self.violation_example = ""
 
     def check(self, workload: Workload, operation: Operation, result: Result) -> Result:
-        """Return the result, or a failure if the data are wrong. ``workload`` is the one that drew the operation.
-        A read of an absent key gets the kind under which it counts."""
+        """Verify a result and log its error, if any. Return the result, or a failure if its data is wrong.
+
+        ``workload`` generated the operation. A deliberate read of an absent key is reassigned to a separate operation
+        kind.
+        """
         if workload.checks and result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             violation = workload.check(operation, result)
             if violation:

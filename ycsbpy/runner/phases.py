@@ -80,7 +80,8 @@ async def run_phase(
     replaces_records = capabilities_of(unwrapped(driver)).replaces_records
     is_scenario_load = bool(workload._ycsbpy_steps)  # noqa: SLF001  it decides itself what is safe to retry
     if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
-        plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff=()))  # or a record is there twice
+        # a retry could duplicate a record
+        plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff=()))
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
@@ -115,7 +116,7 @@ async def try_clients(
 async def _wait_for_start(
     start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ReadyEngine | None
 ) -> tuple[int | None, int]:
-    """Wait for the common start. Return it, or ``None`` to begin now, and by how much it was missed."""
+    """Wait for the common start. Return its time (``None`` to start now) and the nanoseconds by which it was missed."""
     if start is None:
         return None, 0
     begins = partial(start.wait, plan, clock)
@@ -140,7 +141,8 @@ class _PhaseRun:
         clients: ConnectedClients,
         counting: CountingEngine | None,
     ) -> None:
-        """``counting`` is the engine that runs the clients, or one that serves their calls."""
+        """Set up the monitors and the collector. ``counting`` is the native engine that runs the clients or serves
+        their calls."""
         self._state = state
         self._plan = state.plan
         self._dispenser = state.dispenser
@@ -158,7 +160,7 @@ class _PhaseRun:
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
-        """What the stores answered to the engine since the last window."""
+        """Per-store response statistics from the native engine, since the last window."""
         self._window_records, self._interval_records = RecentRecords(), RecentRecords()
         self._keys: Sequence[tuple[bytes, int, int]] = ()
         self._times: dict[str, dict[str, int]] = {}
@@ -200,7 +202,7 @@ class _PhaseRun:
         return ended.clients
 
     async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
-        """Run the operations after those that the engine has taken."""
+        """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._collect_counts()
         self._engine, self._counting, self._where = None, None, "mixed"
         self._dispenser.taken = self._dispenser.begun + self._dispenser.given_up
@@ -221,7 +223,7 @@ class _PhaseRun:
         return result if self._counting is None else replace(result, attempts=self._counting.attempts())
 
     def _collect_counts(self) -> None:
-        """Take over what the engine has counted since the last call. Other clients count in ``PhaseState`` directly."""
+        """Fetch the native engine's counters since the last call. Clients in Python update ``PhaseState`` directly."""
         if self._counting is None:
             return
         counts = self._counting.collect_counts(self._state.recorder, self._state.inner_recorder)
@@ -240,7 +242,7 @@ class _PhaseRun:
             sums[name] = sums.get(name, 0) + more
 
     async def _tick(self) -> None:
-        """End windows and intervals on time until cancelled."""
+        """Close each measurement window and reporting interval on schedule, until cancelled."""
         window = round(self._plan.window * NS_PER_SECOND)
         interval = round(self._plan.interval * NS_PER_SECOND)
         next_window = self._state.origin_ns + window
@@ -265,7 +267,7 @@ class _PhaseRun:
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
     def _show(self, now: int) -> None:
-        """End a window, let the watchers look at it, and report the progress."""
+        """Close the current measurement window, run the monitors on it, and report progress."""
         self._collect_counts()
         window = self._collector.take(now, stores=self._stores)
         if self._dispenser.schedule:
@@ -297,20 +299,22 @@ class _PhaseRun:
         return self._state.workload._ycsbpy_records_by_kind()  # noqa: SLF001  ours
 
     def _target_at(self, offset_ns: int) -> float | None:
-        """The target rate at a time since the start."""
+        """Return this shard's target rate at a time since the start of the phase."""
         schedule = self._dispenser.schedule
         if schedule is None:
             return None
         return schedule.times.rate_at(offset_ns) * self._plan.batch / self._plan.shard.count
 
     def _end_ns(self, last_ended_ns: int) -> int:
-        """When the phase ended: after the last operation, and not before its scheduled time was over. Ten operations at
-        ten per second take one second, although the last one begins after 0.9 s."""
+        """Return the phase's end time: the later of the last operation's end and the schedule's end.
+
+        Ten operations at ten per second take one second, although the last one begins after 0.9 s.
+        """
         return max(last_ended_ns, self._state.origin_ns + self._scheduled_ns())
 
     def _scheduled_ns(self) -> int:
-        """How long the schedule of the phase took, until it was complete or the phase was stopped; 0 if there is none
-        and nothing stopped the phase."""
+        """Return the duration until the schedule ended or the phase was stopped; 0 for an unpaced phase that was not
+        stopped."""
         plan, schedule = self._plan, self._dispenser.schedule
         if self._dispenser.stopped_ns:
             return self._dispenser.stopped_ns - self._state.origin_ns
@@ -321,12 +325,12 @@ class _PhaseRun:
         return min(schedule.times.due_ns(plan.all_operations), schedule.times.end_ns)
 
     def _has_own_times(self) -> bool:
-        """Whether the rate is not constant."""
+        """Whether the target rate varies, because of stages, random arrivals or a trace."""
         plan = self._plan
         return bool(plan.stages) or plan.arrival_seed is not None or plan.recorded is not None
 
     def _short_batch(self) -> int:
-        """The number of records by which the last batch was smaller than ``batch.size``; 0 if it was not sent."""
+        """Return how many records the last batch lacked to reach ``batch.size``; 0 if it was not sent."""
         plan = self._plan
         if plan.count is None or self._dispenser.begun != plan.operations:
             return 0
@@ -334,7 +338,7 @@ class _PhaseRun:
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
 
     def _counts(self) -> PhaseCounts:
-        """What the phase has counted until now, without the histograms."""
+        """Return the phase's counters so far, without the histograms."""
         state, by_kind = self._state, self._collector.accounting()
         ended = sum(by_kind.values(), Accounting())
         attempts = None if self._counting is None else self._counting.attempts()

@@ -1,4 +1,4 @@
-"""The plan of a phase."""
+"""The settings of one phase (load, warm-up or run): its length, clients, rate and error limits."""
 
 from __future__ import annotations
 
@@ -34,18 +34,17 @@ class Retries:
 
 @dataclass(frozen=True, slots=True)
 class PhasePlan:
-    """One phase.
+    """The settings of one phase: a load, a warm-up or a run.
 
-    ``count`` is the number of operations; with ``None``, only ``seconds`` limits the phase. ``target`` is the number of
-    operations per second of all clients together; with ``None``, they run as fast as possible. ``stages`` replace it if
-    the rate changes. With an ``arrival_seed``, operations arrive at random. ``catch_up`` is for late operations: see
-    ``Dispenser``. ``interval`` is the time
-    between interval reports, 0 for none, and ``window`` the time between points of the time series, both in seconds.
-    With ``batch`` above 1, each operation is one call for this number of records, and ``count`` and ``target`` count
-    records.
+    ``count`` is the number of operations; with ``None``, only ``seconds`` limits the phase. ``target`` is the total
+    operations per second; with ``None``, the clients run as fast as possible. ``stages`` replace ``target`` if the rate
+    changes. With an ``arrival_seed``, operations arrive at random. ``catch_up`` is the policy for late operations: see
+    ``Dispenser``. ``interval`` is the time between interval reports, 0 for none, and ``window`` the time between points
+    of the time series, both in seconds. With ``batch`` above 1, each operation is one call for that many records, and
+    ``count`` and ``target`` count records.
 
-    If several load generators share the phase, ``count`` and ``target`` are those of all together, and ``clients`` are
-    those of this ``shard``.
+    If several load generators share the phase, ``count`` and ``target`` are totals, while ``clients`` is for this
+    ``shard``.
 
     The phase ends after ``give_up_after`` seconds without a successful operation; 0 means never. ``allowed_errors`` is
     how many operations may fail. ``finds_all`` is True if every record that is read must exist.
@@ -66,33 +65,37 @@ class PhasePlan:
     objectives: tuple[Objective, ...] = ()
     shard: Shard = WHOLE
     abort_after: float = 0.0
-    """The phase ends if it misses an objective for this number of seconds; 0 means never."""
+    """The phase is aborted after missing an SLO for this many seconds; 0 means never."""
     stages: tuple[Stage, ...] = ()
     arrival_seed: int | None = None
     catch_up: str = "burst"
     recorded: RecordedTimes | None = None
     """When the operations of a replayed trace are due. ``target`` is then their average rate."""
     allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
-    """With ``finds_all``: if more operations find no record, the run did not measure what the user intended."""
+    """How many operations may find no record before the run counts as invalid. Applies only with ``finds_all``."""
     engine: str = "auto"
-    """Where the clients must run: ``native`` or ``python``."""
+    """Where the clients run: ``native``, ``python`` or ``auto``."""
     threads: int = 0
-    """Of the native engine; with 0, it chooses."""
+    """The native engine's thread count; 0 means automatic."""
     allows_workers: bool = True
     """Whether workers could run the phase. Only the advice about a slow client depends on it."""
     all_clients: int = 0
     """The clients of all shards together; 0 if there are no other shards."""
     steps: tuple[StepSize, ...] = ()
-    """Those of a scenario's load. ``count`` is the sum of their records, and no block is larger than ``batch``."""
+    """The steps of a scenario's load. ``count`` is the sum of their records, and ``batch`` is the maximum batch
+    size."""
     stops_if_empty: bool = False
-    """With ``finds_all``: whether the phase ends early if no operation finds its record."""
+    """Whether the phase ends early if no operation finds its record. Applies only with ``finds_all``."""
     begins_empty: bool = False
-    """Whether the records were missing before the run, so that it can find only those that it inserts."""
+    """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage: float | None = None
-    """Replaces ``give_up_after`` once an operation has succeeded, unless a load has had a permanent error."""
+    """The seconds without a success that end the phase, once any operation has succeeded.
+
+    It replaces ``give_up_after``, unless a load has had a permanent error.
+    """
 
     def summary(self, counts: PhaseCounts) -> Summary:
-        """The summary of a phase that has followed this plan."""
+        """Build a phase's summary from its counters and this plan."""
         planned = replace(
             counts,
             phase=self.phase.name.lower(),
@@ -105,8 +108,8 @@ class PhasePlan:
 
     @property
     def target_points(self) -> tuple[tuple[float, float], ...]:
-        """This load generator's part of the rate of the stages, as pairs of seconds since the start and records per
-        second, with straight lines between them; empty without stages."""
+        """This shard's target rate over time, as ``(seconds, records per second)`` points joined by straight lines;
+        empty without stages."""
         points: list[tuple[float, float]] = []
         at = 0.0
         for stage in self.stages:
@@ -122,14 +125,14 @@ class PhasePlan:
 
     @property
     def all_operations(self) -> int:
-        """The operations of all load generators, in a phase with a ``count``."""
+        """The total number of operations across all shards, for a phase with a ``count``."""
         if self.steps:
             return sum(step.operations for step in self.steps)
         return -(-(self.count or 0) // self.batch)
 
     @property
     def own_target(self) -> float | None:
-        """The part of the target, or of the average rate of the stages, that this load generator has to reach."""
+        """This shard's part of the target rate. With stages, their average rate is used."""
         whole = mean_rate(self.stages) if self.stages else self.target
         return None if whole is None else whole / self.shard.count
 

@@ -1,4 +1,4 @@
-"""How many processes the clients of a phase can use if they run in Python."""
+"""Chooses the number of worker processes for clients that run in Python."""
 
 from __future__ import annotations
 
@@ -22,20 +22,22 @@ __all__ = ["advice_on_processes", "processes_beside_server", "useful_processes"]
 _BYTES_EACH = 200 * 2**20
 _CLIENTS_EACH = 2
 _RATE_EACH = 1000
-"""Operations a second that one process sends with ease, also if each has several calls."""
+"""The operations per second that one process easily sustains, even with several calls per operation."""
 _OPERATIONS_EACH = 10_000
 _RECORDS_IN_BLOCKS_EACH = 100_000
 _LEAST_S = 3.0
-"""With fewer operations, records or seconds than these, starting a process costs more time than it saves."""
+"""In a phase shorter than this, starting more processes costs more time than it saves. The two minimums above have the
+same reason."""
 
 
 def most_processes() -> int:
-    """The processes that this machine has cores and memory for."""
+    """Return how many processes this machine's cores and memory allow."""
     return max(1, min(usable_cores(), memory_limit() // _BYTES_EACH))
 
 
 def processes_beside_server(driver: DriverBase) -> int:
-    """The most processes that ``--workers auto`` starts. A server on the same machine keeps half of its cores.
+    """Return the maximum process count for ``--workers auto``, leaving half of the cores to a server on the same
+    machine.
 
     An SQL server needs several times the client's CPU time for an operation. Further client processes would take the
     server's cores, and lower the throughput.
@@ -47,7 +49,7 @@ def processes_beside_server(driver: DriverBase) -> int:
 
 
 def useful_processes(plan: PhasePlan, driver: DriverBase) -> int:
-    """The processes among which a phase is worth dividing."""
+    """Return how many processes are worth starting for a phase."""
     return max(1, min(processes_beside_server(driver), plan.clients // _CLIENTS_EACH, *_limits_by_work(plan)))
 
 
@@ -64,7 +66,7 @@ def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
 
 
 def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
-    """What the user can do if Python has delayed a phase."""
+    """Return advice for the user when Python was the bottleneck of a phase."""
     if not plan.shard.is_whole:
         return _advice_for_shards(plan.shard.count)
     if not plan.allows_workers:

@@ -1,14 +1,15 @@
-"""Finds out whether Python delays the operations of its clients.
+"""Detects when Python, rather than the database, delays operations.
 
-Coroutines share one thread. While it computes or blocks, answers wait, and that time looks like the database's. The
-thread's CPU time shows the first case. For the second, another thread looks where it is, 50 times a second. That thread
-gets the interpreter only if the first one blocks or computes for milliseconds, so it hardly ever finds it in harmless
+Coroutines share one thread. While that thread computes or blocks, responses wait, and the wait looks like database
+latency. The thread's CPU time reveals computation. To reveal blocking, a sampler thread inspects its stack 50 times a
+second. The sampler gets the GIL only when the thread blocks or computes for milliseconds, so it rarely samples harmless
 code.
 
-Clients with a thread each share the interpreter instead. It is busy if their CPU times together fill the phase, or if
-another thread has to wait for it at most of its looks, which also shows on a machine with too few CPUs.
+Clients with a thread each share the GIL instead. The GIL is saturated if their CPU times add up to the phase's
+duration, or if a sampler thread usually has to wait for it. The second test also works on a machine with too few CPUs.
 
-If Python only draws the operations and the engine sends them, no answer waits. Operations can only begin late.
+If Python only generates the operations and the native engine sends them, responses never wait, but operations can start
+late.
 """
 
 from __future__ import annotations
@@ -39,24 +40,28 @@ _LOOK_S = 0.02
 _LEAST_NS = 200_000_000
 _BLOCKED_SHARE = 0.1
 _STALLED_SHARE = 0.01
-"""Long stalls change the 99th percentile from this share of the time on."""
+"""The fraction of the time above which long stalls affect the 99th percentile."""
 _BUSY_SHARE = 0.75
-"""An answer then waits for the thread about three times as long as the thread needs for it."""
+"""The CPU utilization at which a thread counts as saturated. A response then waits about three times its processing
+time."""
 _WAITED_SHARE = 0.2
-"""Answers that come in bursts wait for a thread that is half as busy. This is the limit for their share of latency."""
+"""If responses spend this fraction of their latency waiting for the thread, the CPU threshold is halved. Bursts cause
+such waits."""
 _HARMLESS_SHARE = 0.05
-"""Below this, a busy thread keeps up: it wakes up often only because it has the time."""
+"""If responses wait for less than this fraction of their latency, the thread keeps up. Its CPU use then comes from
+frequent wake-ups."""
 _OUTSIDE_PYTHON = 1.5
-"""Threads that use more CPUs than this mostly work in a library, without the interpreter."""
+"""Threads that together use more CPUs than this run mostly in a library that releases the GIL."""
 _HELD_NS = 1_000_000
-"""A thread that wakes up this much later than the CPUs explain has waited for the interpreter."""
+"""A wake-up delay this long, beyond any wait for a CPU, indicates a wait for the GIL."""
 _LEAST_LOOKS = 10
 _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
 
 class DelayWatch:
-    """Watches the thread that enters it. ``begun`` says how many operations have begun."""
+    """Detects whether the event loop's thread is blocked or saturated. Enter it on that thread. ``begun`` returns the
+    number of started operations."""
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
@@ -84,8 +89,8 @@ class DelayWatch:
         self._thread.join()
 
     def problem(self, service_ns: int, advice: str) -> Problem | None:
-        """Whether Python has delayed the operations, which took ``service_ns`` together. ``advice`` says how to get
-        more processes."""
+        """Return a problem if Python delayed the operations, whose total latency was ``service_ns``. ``advice``
+        explains how to use more processes."""
         if (
             (blocked := self._blocking_problem(advice))
             or self.load is None
@@ -95,7 +100,7 @@ class DelayWatch:
         return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns), advice)
 
     def _blocking_problem(self, advice: str) -> Problem | None:
-        """The problem if users' code has held up the thread."""
+        """Return a problem if user code blocked the event loop for too long."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
         harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
@@ -121,7 +126,7 @@ class DelayWatch:
 
 
 class ThreadsWatch:
-    """Watches the threads of a blocking driver, while its block runs."""
+    """Detects GIL contention among the client threads of a blocking driver. Use it as a context manager."""
 
     def __init__(self, driver: DriverBase) -> None:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
@@ -138,11 +143,11 @@ class ThreadsWatch:
         self._over.set()
 
     def thread_ends(self) -> None:
-        """Each thread calls this last."""
+        """Record the calling thread's CPU time. Each client thread calls this before it exits."""
         self._ends.append(_thread_times())
 
     def problem(self, service_ns: int, advice: str) -> Problem | None:
-        """As in ``DelayWatch``."""
+        """Return a problem if GIL contention delayed the operations."""
         cpu_ns = sum(cpu for _, cpu, _ in self._ends)
         if not self._has_server or cpu_ns < _LEAST_NS:
             return None
@@ -165,12 +170,14 @@ class ThreadsWatch:
 
 
 class DrawingWatch:
-    """Watches the thread that enters it, while that thread draws operations for the engine."""
+    """Detects whether Python generates operations too slowly for the native engine. Enter it on the generating
+    thread."""
 
     def __init__(self, *, is_paced: bool) -> None:
         self._is_paced = is_paced
         self.late_ns = 0
-        """For how long a client was free and an operation was due, but not drawn. The thread adds to it."""
+        """The total time that idle clients waited for due operations to be generated. Updated by the generating
+        thread."""
         self._elapsed_ns = self._without_cpu_ns = 0
 
     def __enter__(self) -> None:
@@ -181,7 +188,7 @@ class DrawingWatch:
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
     def problem(self, service_ns: int, advice: str) -> Problem | None:
-        """Whether Python drew too slowly. The thread's waits for a CPU are the machine's fault."""
+        """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
         elapsed = max(1, self._elapsed_ns)
         notable_share = _STALLED_SHARE if self._is_paced else _BLOCKED_SHARE
         if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_LEAST_NS, notable_share * elapsed):
@@ -195,8 +202,11 @@ class DrawingWatch:
 
 
 def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --workers auto") -> Problem | None:
-    """The problem if the thread had too little time left. ``waited_share`` is the part of the service times in which
-    answers waited for it, or 0 if that is not known. Its own waits for a CPU are the machine's fault."""
+    """Return a problem if the Python thread was saturated.
+
+    ``waited_share`` is the fraction of the service time that responses waited for the thread, or 0 if unknown. The
+    thread's waits for a CPU are attributed to the machine.
+    """
     waited = waited_share >= _WAITED_SHARE and load.cpu >= load.waiting / 2
     if 0 < waited_share < _HARMLESS_SHARE or load.cpu < (_BUSY_SHARE / 2 if waited else _BUSY_SHARE) * (
         1 - load.waiting
@@ -217,8 +227,10 @@ def _answers_waited_ns(path: NativePath | None) -> int:
 
 
 def _users_line(frame: FrameType | None) -> str:
-    """``files.py:12`` if the stack ends in users' code, or in a library that it has called; otherwise empty. A
-    shipped model is not the user's code, and never blocks."""
+    """Return the location, like ``files.py:12``, of the user code that a stack is executing; empty if there is none.
+
+    Libraries called by user code count. Built-in scenarios do not, because they never block.
+    """
     frames = []
     while frame is not None and not _module(frame).startswith(("ycsbpy.", "asyncio.")):
         frames.append(frame)
@@ -243,7 +255,7 @@ def _module(frame: FrameType) -> str:
 
 
 def _thread_times() -> tuple[int, int, int]:
-    """The time, this thread's CPU time, and how long it has waited for a CPU (only on Linux), in nanoseconds."""
+    """Return the monotonic time, this thread's CPU time, and its run-queue wait (Linux only), in nanoseconds."""
     try:
         waited = int(Path("/proc/thread-self/schedstat").read_bytes().split()[1])
     except OSError:

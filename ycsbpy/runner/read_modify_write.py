@@ -23,10 +23,9 @@ __all__ = ["with_inner_times"]
 
 
 def with_inner_times(methods: Methods, phase: PhaseState) -> Methods:
-    """Return the methods, with a read-modify-write that also records its read and its update in
-    ``phase.inner_recorder``.
+    """Return the driver methods with a read-modify-write that also times its read and its update separately.
 
-    If the driver reads and writes in one call, the methods are unchanged, because its read cannot be measured.
+    The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the methods are unchanged.
     """
     driver = phase.driver
     if not modifies_in_two_calls(driver) or phase.plan.batch > 1:
@@ -70,7 +69,10 @@ def _blocking(driver: SyncDriver, phase: PhaseState) -> Callable[[Operation], An
 
 
 def _recording(phase: PhaseState) -> Callable[[Operation, OpKind, Result, int, int], None]:
-    """Return a function that records. Response times start when the read-modify-write was due, as in YCSB."""
+    """Return a function that records the latency of a read-modify-write's read or update.
+
+    As in YCSB, response times start when the whole operation was due.
+    """
     schedule, recorder = phase.dispenser.schedule, phase.inner_recorder
 
     def record(op: Operation, kind: OpKind, result: Result, start: int, end: int) -> None:

@@ -17,7 +17,8 @@ __all__ = ["RecordedTimes"]
 
 
 class RecordedTimes:
-    """Has the methods of the native ``Schedule``. After the last operation, the times repeat.
+    """A schedule that follows a trace's timestamps and repeats after the last one. It has the native ``Schedule``'s
+    interface.
 
     ``seconds`` are the recorded times, in order, and at least two of them differ. ``speed`` divides the time between
     two operations.
@@ -42,19 +43,19 @@ class RecordedTimes:
         return self._count * NS_PER_SECOND / self._length
 
     def due_ns(self, number: int) -> int:
-        """When an operation is due."""
+        """Return when an operation is due, relative to the start of the phase."""
         turns, place = divmod(number, self._count)
         return turns * self._length + self._offset_ns(self._seconds[place])
 
     def due_before(self, offset_ns: int) -> int:
-        """The number of operations that are due before a moment."""
+        """Count the operations that are due before ``offset_ns``."""
         turns, rest = divmod(max(0, offset_ns), self._length)
         return turns * self._count + bisect_left(self._seconds, rest, key=self._offset_ns)
 
     def gap_before(self, number: int) -> int:
-        """The time between an operation and the one before it."""
+        """Return the nanoseconds between an operation and the previous one."""
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
-        """The number of operations that are due in the second after a moment."""
+        """Count the operations that are due in the second after ``offset_ns``."""
         return float(self.due_before(offset_ns + NS_PER_SECOND) - self.due_before(offset_ns))

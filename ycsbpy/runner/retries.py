@@ -60,25 +60,26 @@ class InsertRetries:
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
     def attempts(self, operations: int, in_engine: Attempts | None) -> Attempts | None:
-        """Return the requests of a phase with ``operations`` operations, retries included. ``in_engine`` is the count
-        of an engine that has sent the requests."""
+        """Return the phase's request counts, including retries. ``in_engine`` has the native engine's counts, if it
+        sent the requests."""
         if not self._limit and not self._failed:
             return in_engine
         return (in_engine or Attempts(operations + self._again)) + Attempts(0, dict(self._failed))
 
     def coroutines(self, methods: Methods, own_kinds: Collection[int] = ()) -> Methods:
-        """Return the methods with retries, for coroutines. ``own_kinds`` are those of the workload's own calls."""
+        """Wrap async driver methods with retries. ``own_kinds`` are the operation kinds that the workload implements
+        itself."""
         self._own_kinds = own_kinds
         return self._wrap_methods(methods, self._coroutine)
 
     def blocking(self, methods: Methods) -> Methods:
-        """Return the methods with retries, for blocking calls."""
+        """Wrap blocking driver methods with retries."""
         return self._wrap_methods(methods, self._blocking)
 
     def _wrap_methods(self, methods: Methods, wrap: Callable[[Callable[[Operation], Any]], Any]) -> Methods:
         if not self._limit:
             return tuple(map(wrap, methods))
-        inserts = (*_INSERTS, *range(len(OpKind), len(methods))) if self._is_load else _INSERTS  # also own load steps
+        inserts = (*_INSERTS, *range(len(OpKind), len(methods))) if self._is_load else _INSERTS  # includes custom steps
         return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 
     def _coroutine(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:

@@ -1,5 +1,5 @@
-"""Watches a phase while it runs: reports problems early, and stops a phase in which no operation succeeds, whose
-table is empty, or whose scenario has a mistake."""
+"""Monitors a running phase: reports problems early, and stops the phase on a stall, an empty table or a script
+error."""
 
 from __future__ import annotations
 
@@ -38,21 +38,22 @@ if TYPE_CHECKING:
 __all__ = ["Watch"]
 
 ENOUGH = 100
-"""The share of missing records is checked only after this number of operations."""
+"""The number of operations after which the fraction of missing records is checked."""
 
 STUCK_NS = 2 * NS_PER_SECOND
-"""After this time without a successful operation, the stores are checked."""
+"""After this time without a successful operation, the stores' reachability is checked."""
 
 FEW_FAILURES, FEW_MISSES, FEW_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""At a low rate, this many failures or misses are enough to stop a phase after this time."""
+"""The lower failure and miss counts that stop a low-rate phase, and the time after which they apply."""
 
 PATIENCE_NS = 5 * NS_PER_SECOND
-"""After Ctrl-C, operations in flight are given up if none has succeeded for this time. Docker kills a
-container 10 s after SIGTERM."""
+"""After Ctrl-C, operations in flight are abandoned if none succeeds for this long. Docker kills a container 10 s after
+SIGTERM."""
 
 
 class Watch:
-    """Watches one phase. ``look`` is called once per window. Times are from the monotonic clock."""
+    """Monitors one phase for stalls, errors and missing records. Call ``look`` once per window, with monotonic
+    times."""
 
     def __init__(
         self,
@@ -63,7 +64,7 @@ class Watch:
         unreachable: Unreachable | None = None,
         in_flight: InFlight = dict,
     ) -> None:
-        """``unreachable`` returns the id and address of each store that cannot be reached. It may block."""
+        """Set up the monitor. ``unreachable`` returns the id and address of each unreachable store, and may block."""
         self._plan = plan
         self._stop = stop
         self._observer = observer
@@ -84,8 +85,11 @@ class Watch:
         lost: Sequence[LostStore] = (),
         attempts: Attempts | None = None,
     ) -> None:
-        """Check the phase. ``by_kind`` counts the operations that have ended, ``begun`` those that began. ``lost`` are
-        the stores that the native engine cannot reach."""
+        """Check the phase's counters, report new problems, and stop the phase if necessary.
+
+        ``by_kind`` counts finished operations and ``begun`` started ones. ``lost`` lists the stores that the native
+        engine cannot reach.
+        """
         ended = sum(by_kind.values(), Accounting())
         is_late = now_ns - self._began_ns >= FEW_AFTER_NS
         if self._plan.stops_if_empty and self._is_table_empty(by_kind, begun - ended.done, is_late=is_late):
@@ -137,7 +141,8 @@ class Watch:
         self._in_flight = begun - ended.done
 
     def _probed_stores(self) -> list[LostStore]:
-        """Return unreachable stores. Without them Regions may have no leader, so no operation is sent to them."""
+        """Probe for unreachable stores during a stall. Their Regions may have no leader, so ordinary operations would
+        not reveal them."""
         if self._probe is None or self._in_vain_ns < STUCK_NS:
             return []
         affected = self._affected + self._in_flight
@@ -158,7 +163,7 @@ class _Probe:
         self._latest: Sequence[tuple[int, str]] = ()
 
     def latest(self) -> Sequence[tuple[int, str]]:
-        """Return the last answer, and start the next check if none is running."""
+        """Return the latest list of unreachable stores, and start the next check if none is running."""
         if self._thread is None or not self._thread.is_alive():
             self._thread = threading.Thread(target=self._ask, daemon=True)
             self._thread.start()
@@ -167,7 +172,7 @@ class _Probe:
     def _ask(self) -> None:
         try:
             self._latest = self._unreachable()
-        except (YcsbpyError, RuntimeError):  # PD does not answer, or this process ends and cannot start threads
+        except (YcsbpyError, RuntimeError):  # PD is unresponsive, or this process is exiting
             self._latest = ()
 
 

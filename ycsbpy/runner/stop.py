@@ -27,8 +27,7 @@ __all__ = [
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
 MISSED_OBJECTIVE = "a missed objective"
-"""Reasons to stop: the user interrupted the run, no operation has succeeded for a long time, or the run has missed an
-objective for a long time."""
+"""The stop reason for a run that has missed an SLO for too long."""
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"

@@ -82,11 +82,11 @@ class _Call(NamedTuple):
 
 
 class _GivenUpError(Exception):
-    """The phase no longer waits for this thread."""
+    """Ends a client thread whose call was abandoned by a forced stop."""
 
 
 class _Shared:
-    """What the threads of a phase have in common."""
+    """The state that all client threads of a phase share."""
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
         self.checks = phase.checks
@@ -117,7 +117,7 @@ class _ThreadClient:
         self.workload = workload
         self._place = None if workload.key_order is None else workload.key_order.place()
         self._in_flight: list[_Call] = []
-        """Holds at most one call. This thread or ``give_up`` removes and counts it."""
+        """The call in flight, if any. Whoever pops it, this thread or ``give_up``, records its result."""
 
     def run(self, shared: _Shared) -> None:
         error: BaseException | None = None
@@ -135,7 +135,7 @@ class _ThreadClient:
         shared.ended(error)
 
     def give_up(self, shared: _Shared) -> None:
-        """Count the call in flight, if there is one, as interrupted. A later answer to it is ignored."""
+        """Record the call in flight, if any, as interrupted. Its eventual response is ignored."""
         try:
             call = self._in_flight.pop()
         except IndexError:

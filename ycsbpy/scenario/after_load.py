@@ -1,4 +1,4 @@
-"""Calls the functions of ``after_load``. A continued load calls them again from their beginning."""
+"""Runs a scenario's ``after_load`` hooks. A resumed load runs them again from the start."""
 # ruff: noqa: SLF001  these parts of Db and Scenario are hidden from users
 
 from __future__ import annotations
@@ -20,11 +20,12 @@ if TYPE_CHECKING:
 __all__ = ["call_after_load"]
 
 _FIRST_PAUSE_S = 5.0
-"""The pause before the first line that shows that a function still works."""
+"""The delay before the first progress message for a long-running hook."""
 
 
 async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
-    """Raises ``RunError`` for a mistake of the scenario, and ``ClusterError`` if the database fails."""
+    """Run the scenario's ``after_load`` hooks. Raises ``RunError`` for a script error, and ``ClusterError`` if the
+    database fails."""
     scenario = config.scenario
 
     async def call(step: Step, *item: object) -> None:

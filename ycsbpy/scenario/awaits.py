@@ -1,8 +1,8 @@
-"""Notices a forgotten ``await`` on a coroutine of the user's own, and tells the operation that has made it.
+"""Detects a missing ``await`` on a user's coroutine, and reports it to the operation that created the coroutine.
 
-When a coroutine that was never started is dropped, CPython calls a function of the module ``warnings``. Replacing that
-function is the only way to learn of each one: a warning is shown once for each line, and filters can remove it. It is
-replaced only while a scenario's code runs. A Python without it gives only its own warning.
+When a coroutine is discarded without being started, CPython calls a function in ``warnings``. Replacing that function
+is the only way to see every case, because a warning is shown once per line and can be filtered. The function is
+replaced only while a scenario's code runs. A Python that lacks it gives only its usual warning.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _HOOK = "_warn_unawaited_coroutine"
 
 
 class _Hook:
-    """Takes the place of Python's function while at least one task of any thread needs it."""
+    """Replaces CPython's handler for unawaited coroutines, as long as any task on any thread needs it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -53,7 +53,7 @@ class _Hook:
                 (original,) = self._replacement.args
                 if (
                     getattr(warnings, _HOOK, None) is self._replacement
-                ):  # else the program has put its own there meanwhile
+                ):  # otherwise the program has installed its own handler
                     setattr(warnings, _HOOK, original)
                 self._replacement = None
 
@@ -63,7 +63,7 @@ _hook = _Hook()
 
 @contextmanager
 def noticing_awaits() -> Iterator[Client]:
-    """Notice forgotten ``await``s in this block. The task must do one operation after another."""
+    """Detect missing ``await``s within the ``with`` block. The task must run one operation at a time."""
     client = Client()
     token = CLIENT.set(client)
     _hook.acquire()
@@ -76,7 +76,7 @@ def noticing_awaits() -> Iterator[Client]:
 
 def _note_dropped_coroutine(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
     client = CLIENT.get()
-    # What the garbage collector drops can be of any operation, such as one that a failed call has ended early.
+    # A garbage-collected coroutine may belong to any operation, such as one that a failed call ended early.
     if client is None or client.db is None or gc.is_finalized(coroutine):
         warn(coroutine)
         return
