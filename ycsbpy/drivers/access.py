@@ -1,10 +1,10 @@
-"""Calls on the keys and values of one table: single calls, and transactions. ``Driver.access`` gives them.
+"""The key-value API of one table, with single calls and transactions. ``Driver.access`` returns it.
 
-Keys and values are ``bytes``. Keys do not include the table's prefix, and no call leaves the table. A call that fails
-raises ``AccessError``, and one that the driver or the kind of data does not have raises ``NotSupportedError``. An
-absent key is an answer. Several calls may run at the same time, also in one transaction.
+Keys and values are ``bytes``. Keys do not include the table's prefix, and no call reaches outside the table. A failed
+call raises ``AccessError``. A call that the driver or the data mode does not support raises ``NotSupportedError``. A
+missing key is not an error. Calls may run concurrently, even within one transaction.
 
-Each call has the time limit ``tikv.timeout``. A transaction that is older than that fails at its next call.
+Each call has the timeout ``tikv.timeout``. A transaction that is older than the timeout fails at its next call.
 """
 
 from __future__ import annotations
@@ -40,19 +40,19 @@ Pair = tuple[bytes, bytes]
 Answer = TypeVar("Answer")
 
 WRITE_CONFLICT = "write_conflict"
-"""The name of the failure of a transaction that began before another one changed the same record."""
+"""The error name for a transaction whose record was changed by another transaction after it began."""
 
 CONFLICTS = frozenset({WRITE_CONFLICT, "deadlock", "lock_lost"})
-"""The errors of a transaction that has lost against another one."""
+"""The error names that mean a conflict with another transaction."""
 
 MAX_BACKOFFS_MS = tuple(retry**2 for retry in range(1, 11))
-"""The longest random backoff before each of a scenario's retries after a conflict. The last one repeats."""
+"""The maximum random backoff before each retry of a scenario's transaction. Further retries use the last value."""
 
 ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "serializable")
-"""What ``transaction=`` can name on an SQL server."""
+"""The isolation levels that ``transaction=`` accepts on an SQL server."""
 
 RENEWAL_S = 10.0
-"""The time between two heartbeats of a transaction with pessimistic locks, which last twice as long."""
+"""The heartbeat interval of a transaction with pessimistic locks. The locks expire after two intervals."""
 
 _REFUSALS = {
     "begin": "transactions need tikv.type=txn",
@@ -65,15 +65,18 @@ _REFUSALS = {
 
 
 class AccessError(Exception):
-    """A call has failed. ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. With ``is_conflict``,
-    the transaction has lost against another one, and can be repeated from its beginning."""
+    """A database call has failed.
+
+    ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. If ``is_conflict`` is true, the transaction
+    conflicted with another one and can be retried from its beginning.
+    """
 
     others: Sequence[AccessError] = ()
-    """The further failures of the same call, as in a pipeline."""
+    """Additional errors from the same call, for example from other commands in a pipeline."""
     ends_transaction = True
-    """Whether a transaction can only be rolled back after it."""
+    """Whether the transaction must be rolled back after this error."""
     is_counted = False
-    """Whether it was counted as an expected outcome."""
+    """Whether this error has been counted as an outcome that the scenario expects."""
 
     def __init__(self, outcome: int, error: str, detail: str = "") -> None:
         super().__init__(outcome, error, detail)
@@ -85,41 +88,46 @@ class AccessError(Exception):
 
 
 def ended_by(error: AccessError) -> UsageError:
-    """The error for a function that goes on although an expected refusal has ended its transaction."""
+    """Build the error for a scenario that keeps using a transaction after an expected error has aborted it."""
     name = error.result.error
     return UsageError(f"the transaction cannot go on after {name}; do not catch it, or catch it around db.transaction")
 
 
 def refusal(what: str) -> NotSupportedError:
-    """The error for a call that is not possible. ``what`` is a key of ``_REFUSALS``."""
+    """Build the error for an unsupported call. The argument is a key of ``_REFUSALS``."""
     return NotSupportedError(_REFUSALS[what])
 
 
 class Calls(Protocol):
-    """What can be done both with and without a transaction."""
+    """The key-value calls that are available both inside and outside a transaction."""
 
     @abstractmethod
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
-        """With ``to_write``, a pessimistic transaction locks the key and reads its newest value."""
+        """Return the key's value, or ``None``. With ``to_write``, a pessimistic transaction locks the key and reads its
+        newest value."""
 
     @abstractmethod
     def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
-        """The values of the keys that exist."""
+        """Return the values of the keys that exist."""
 
     @abstractmethod
     def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> Awaitable[list[Pair]]:
-        """Up to ``count`` pairs with ``start <= key < end``; an empty ``end`` is the end of the table. With
-        ``reverse``, they are the last ones, in descending order. With ``keys_only``, the values are empty."""
+        """Return up to ``count`` pairs with ``start <= key < end``.
+
+        An empty ``end`` means the end of the table. With ``reverse``, return the last pairs of the range, in descending
+        order. With ``keys_only``, the values are empty.
+        """
 
     @abstractmethod
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
-        """``ttl`` is the time to live in seconds, only for raw data. 0 is for ever, ``None`` is ``tikv.ttl``."""
+        """Write a value. ``ttl`` is the time to live in seconds, for raw data only: 0 never expires, and ``None`` uses
+        ``tikv.ttl``."""
 
     @abstractmethod
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
-        """With raw data, ``UNKNOWN`` can mean that a part was written."""
+        """Write several pairs. With raw data, the outcome ``UNKNOWN`` can mean that only some were written."""
 
     @abstractmethod
     def delete(self, key: bytes) -> Awaitable[None]: ...
@@ -129,51 +137,58 @@ class Calls(Protocol):
 
 
 class Transaction(Calls, Protocol):
-    """Reads the data as of its first call, and its own writes. It must be committed or rolled back.
+    """A key-value transaction, which must be committed or rolled back.
 
-    An optimistic transaction has a conflict if another one has changed a key that it writes. A pessimistic one waits
-    for others instead, so only what it has read with ``to_write`` is certain to be unchanged. Locks can get lost; then
-    the commit has a conflict, also if nothing is written.
+    Reads see a snapshot from the first call, plus the transaction's own writes. An optimistic transaction conflicts if
+    another transaction has changed a key that it writes. A pessimistic transaction waits for locks instead, so only
+    keys read with ``to_write`` are certain to be unchanged. If a lock is lost, the commit fails with a conflict, even
+    without writes.
     """
 
     @abstractmethod
     def commit(self) -> Awaitable[None]:
-        """Write everything or nothing. No other call of a transaction can be ``UNKNOWN``."""
+        """Apply all writes atomically. This is the only call of a transaction whose outcome can be ``UNKNOWN``."""
 
     @abstractmethod
     def rollback(self) -> Awaitable[None]:
-        """Write nothing. This raises no exception, and has no effect after ``commit``."""
+        """Discard all writes. This never raises, and has no effect after ``commit``."""
 
 
 class Access(Calls, Protocol):
-    """A table, for any number of clients. Each call takes effect by itself. With ``tikv.type=txn`` it is a transaction
-    of its own, which is repeated after conflicts."""
+    """Key-value access to one table, shared by any number of clients.
+
+    Each call takes effect independently. With ``tikv.type=txn``, each call is a separate transaction that is retried
+    after conflicts.
+    """
 
     @abstractmethod
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Awaitable[tuple[bool, bytes | None]]:
-        """Put the value if the key has the expected one (``None``: if it is absent). The answer is whether it had, and
-        the value before. Only for raw data in the atomic mode."""
+        """Write ``value`` if the key currently has the ``expected`` value, where ``None`` means absent.
+
+        Return whether the value was written, and the previous value. This requires raw data and the atomic mode.
+        """
 
     @abstractmethod
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         """Begin a transaction. Nothing is sent yet."""
 
     def counted_as(self, kind: int) -> Access:
-        """The same table. If the driver sums up where the time of calls goes, it does so under this kind of
-        operation."""
+        """Return a view of this table whose call timings, if the driver collects any, are attributed to the given
+        operation kind."""
         return self
 
 
 class AutoCommit(Access):
-    """Single calls for a database that has only transactions. Conflicts are repeated for ``seconds``."""
+    """Runs each single call in its own transaction, for databases that have only transactions. Conflicts are retried
+    for ``seconds``."""
 
     def __init__(self, seconds: float) -> None:
         self._seconds = seconds
 
     def _reader(self) -> Transaction:
-        """The transaction for a ``get``."""
+        """Begin the transaction for a single ``get``."""
         return self.begin()
 
     async def _alone(self, begin: Callable[[], Transaction], call: Callable[[Calls], Awaitable[Answer]]) -> Answer:

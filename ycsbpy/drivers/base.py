@@ -1,18 +1,18 @@
 """The contract between ycsbpy and a database client.
 
-A driver wraps one client library. There are two forms with the same methods: ``Driver``, whose methods are coroutines
-(one event loop, any number of calls at the same time), and ``SyncDriver``, whose methods block (one OS thread per
-client of the workload). Write the form that suits the library; the runner accepts both.
+A driver wraps one client library. There are two base classes with the same methods: ``Driver``, whose methods are
+coroutines (one event loop, any number of concurrent calls), and ``SyncDriver``, whose methods block (one OS thread per
+client of the workload). Use the one that suits the library; the runner accepts both.
 
 The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
 
 1. *Database failures are not raised.* Each call returns a ``Result``. Its outcome is ``NOT_FOUND`` for a missing
-   record, ``FAILED`` for a failure, or ``UNKNOWN`` for a write whose answer was lost. A write may only be ``FAILED`` if
-   it certainly did not take effect, because it was refused or never sent. If the client library retried, this must hold
-   for every attempt: the error of the last attempt proves nothing about an earlier one whose answer was lost. Reads and
-   scans are never ``UNKNOWN``.
+   record, ``FAILED`` for a failure, or ``UNKNOWN`` for a write whose response was lost. A write may only be ``FAILED``
+   if it certainly did not take effect, because it was rejected or never sent. If the client library retried, this must
+   hold for every attempt: the error of the last attempt proves nothing about an earlier one whose response was lost.
+   Reads and scans are never ``UNKNOWN``.
 2. *OK means success.* ``OK`` for a write means that the database acknowledged it.
-3. *Retries do not change the meaning.* A client library may retry internally. But if the answer to the first attempt
+3. *Retries do not change the meaning.* A client library may retry internally. But if the response to the first attempt
    was lost, the result must not become ``OK`` because the second attempt found the record. (It may be ``OK`` if the
    second attempt wrote the same data again and was acknowledged.)
 4. ``update`` changes the named fields and keeps the others. If the record does not exist, the result is ``NOT_FOUND``
@@ -23,13 +23,13 @@ The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
    table. It may also return the keys (``Result.keys``); the shell shows them.
 7. Keys and values are ``bytes`` and are stored unchanged. Rows are returned with their fields in the configured order,
    and with only those in ``fields`` if it is not ``None``.
-8. ``open`` connects. If it cannot, it raises ``DriverError`` or ``ClusterError`` with a message of one line within
-   seconds. ``close`` may be called more than once, also after ``open`` failed.
+8. ``open`` connects. If it cannot, it raises ``DriverError`` or ``ClusterError`` with a one-line message within
+   seconds. ``close`` may be called more than once, even after ``open`` failed.
 9. ``from_config`` raises ``NotSupportedError`` for properties that the driver does not support. It never ignores them.
 10. A driver with ``batches`` has calls for several records at once (``batch.size``). They return one ``Result`` per
-    record, in order, and the rules above apply to each. If the library has only one answer for the whole batch, a
+    record, in order, and the rules above apply to each. If the library has only one response for the whole batch, a
     record is ``FAILED`` only if no record can have been written. If two rows have the same key, the later one wins.
-11. A driver declares in ``data_limits`` what it lacks or cannot hold. Rules 6 and 7 apply within these limits.
+11. A driver declares missing features and size limits in ``data_limits``. Rules 6 and 7 apply within these limits.
 """
 
 from __future__ import annotations
@@ -56,30 +56,31 @@ __all__ = ["Driver", "DriverBase", "SyncDriver", "modified"]
 
 
 class DriverBase(ABC):
-    """The common part of both forms: a name, the driver's own properties, and creation from the configuration."""
+    """The base of ``Driver`` and ``SyncDriver``: a name, driver-specific properties, and creation from the
+    configuration."""
 
     name: ClassVar[str]
     """The name on the command line: ``ycsbpy run NAME`` or ``-p tikv.driver=NAME``."""
 
     needs_tikv: ClassVar[bool] = False
-    """Whether the driver connects to the TiKV cluster of ``tikv.pd``. Without this property, a cluster is found or
-    started."""
+    """Whether the driver connects to the TiKV cluster at ``tikv.pd``. If ``tikv.pd`` is not set, ycsbpy finds or starts
+    a cluster."""
 
     has_server: ClassVar[bool] = False
-    """Whether the database works in other processes, as TiKV does. A busy thread is then Python's fault, and the
-    result says so."""
+    """Whether the database runs in other processes, as TiKV does. If so, the report attributes a saturated client
+    thread to Python rather than to the database."""
 
     keeps_data: ClassVar[bool] = True
     """Whether records remain after the process ends. If not, a run first loads them, which is not measured."""
 
     batches: ClassVar[bool] = False
-    """Whether the driver has calls for several records. Without them, ``batch.size`` is refused."""
+    """Whether the driver implements the ``batch_*`` methods. If not, ``batch.size`` is rejected."""
 
     data_limits: ClassVar[DataLimits] = DataLimits()
-    """What the driver lacks, or its database cannot hold."""
+    """The missing features and the size limits of the driver and its database."""
 
     properties: ClassVar[Sequence[Property]] = ()
-    """Properties that only this driver reads. While it is used, they are checked like ycsbpy's own."""
+    """Driver-specific properties. When the driver is selected, they are validated like built-in properties."""
 
     @classmethod
     @abstractmethod
@@ -87,12 +88,16 @@ class DriverBase(ABC):
         """Create a driver, not yet connected. Raises ``NotSupportedError`` for properties that it does not support."""
 
     def describe(self) -> Mapping[str, str]:
-        """Facts for the report, available after ``open``: versions of client and server, addresses, connections."""
+        """Return details for the report, such as client and server versions, addresses and connections. Called after
+        ``open``."""
         return {}
 
     def catalog(self) -> Catalog | None:
-        """The tables of the database, while the driver is open. Without them, tables have no description, and there is
-        no ``--resume`` and no ``drop``. A driver that ``needs_tikv`` gets TiKV's without this method."""
+        """Return the ``Catalog`` that manages the open driver's tables, or ``None``.
+
+        Without a catalog, tables have no manifest, and ``--resume`` and ``drop`` are unavailable. A driver with
+        ``needs_tikv`` gets TiKV's catalog without overriding this method.
+        """
         return None
 
     @property
@@ -103,28 +108,32 @@ class DriverBase(ABC):
 
     @property
     def unwrapped(self) -> DriverBase:
-        """The driver that reaches the database: this one, unless it only passes calls on."""
+        """The underlying driver if this one is a wrapper, otherwise the driver itself."""
         return self
 
     def unreachable_stores(self) -> Sequence[tuple[int, str]]:
-        """The database servers that cannot be reached now, by id and address. This is called on a separate thread while
-        no operation succeeds, and may take some seconds."""
+        """Return the id and address of each database server that is currently unreachable.
+
+        This is called on a separate thread while no operation succeeds, and may take a few seconds.
+        """
         return ()
 
 
 class Driver(DriverBase):
-    """A client whose methods are coroutines. All calls are made on one event loop."""
+    """A database driver whose methods are coroutines. All calls are made on one event loop."""
 
     any_loop: ClassVar[bool] = False
-    """Whether calls may also be made on another event loop than that of ``open``."""
+    """Whether calls may be made on an event loop other than the one that ran ``open``."""
 
     @abstractmethod
     async def open(self) -> None:
-        """Connect."""
+        """Connect to the database."""
 
     async def expect_clients(self, count: int) -> None:
-        """A phase with this many clients is about to begin. Connections that are made now are not measured. Raises the
-        errors of ``open``."""
+        """Prepare for a phase with ``count`` clients, for example by opening connections.
+
+        The time is not measured. Raises the same errors as ``open``.
+        """
 
     @abstractmethod
     async def close(self) -> None:
@@ -136,7 +145,7 @@ class Driver(DriverBase):
 
     @abstractmethod
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        """Read up to ``count`` records in key order. Without any, the result is ``OK`` with an empty list."""
+        """Read up to ``count`` records in key order. If there are none, the result is ``OK`` with an empty list."""
 
     @abstractmethod
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
@@ -162,10 +171,11 @@ class Driver(DriverBase):
         return written._replace(row=read.row)
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
-        """Calls on the keys and values of a table, while the driver is open. Scenarios need them.
+        """Return the key-value API for a table, which scenarios need. The driver must be open.
 
-        ``atomic`` is TiKV's atomic mode for raw writes, which compare-and-swap needs. Without ``read_timestamps``, a
-        ``get`` outside of a transaction may take the newest value without asking for a timestamp."""
+        ``atomic`` selects TiKV's atomic mode for raw writes, which compare-and-swap requires. Without
+        ``read_timestamps``, a ``get`` outside a transaction may read the newest value without fetching a timestamp.
+        """
         raise NotSupportedError(f"the driver {self.name} has no key-value API, which scenarios need")
 
     async def change(
@@ -187,19 +197,19 @@ class Driver(DriverBase):
         return worst._replace(outcome=Outcome.UNKNOWN) if is_partial else worst
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        """Like ``read`` for each row, with its ``key`` and ``fields``."""
+        """Read a batch of records, given each row's ``key`` and ``fields``."""
         raise NotImplementedError
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        """Like ``insert`` for each row, with its ``key`` and ``values``."""
+        """Insert a batch of records, given each row's ``key`` and ``values``."""
         raise NotImplementedError
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        """Like ``update`` for each row, with its ``key`` and ``values``."""
+        """Update a batch of records, given each row's ``key`` and ``values``."""
         raise NotImplementedError
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        """Like ``delete`` for each row, with its ``key``."""
+        """Delete a batch of records, given each row's ``key``."""
         raise NotImplementedError
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -210,8 +220,10 @@ class Driver(DriverBase):
 
 
 class SyncDriver(DriverBase):
-    """A client whose methods block. Each client of the workload calls it from its own OS thread. It may have a
-    blocking ``expect_clients``, like that of ``Driver``."""
+    """A database driver whose methods block. Each client of the workload calls it from its own OS thread.
+
+    A subclass may define a blocking version of ``Driver.expect_clients``.
+    """
 
     @abstractmethod
     def open(self) -> None: ...
@@ -244,7 +256,7 @@ class SyncDriver(DriverBase):
         written = self.update(table, key, values)
         return written._replace(row=read.row)
 
-    # -- as in ``Driver``
+    # The batch methods are documented in ``Driver``.
 
     def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         raise NotImplementedError
@@ -265,8 +277,8 @@ class SyncDriver(DriverBase):
 
 
 def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]:
-    """The results of a batch of read-modify-writes: ``written`` has the results for the records that ``reads``
-    found."""
+    """Combine the read and write results of a batch of read-modify-writes. ``written`` has one result for each
+    successful read."""
     left = iter(written)
     return [next(left)._replace(row=read.row) if read.outcome is Outcome.OK else read for read in reads]
 

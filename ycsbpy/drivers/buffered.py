@@ -1,4 +1,4 @@
-"""Transactions that keep their writes until the commit, as those of TiKV do. SQL servers and etcd share this."""
+"""Transactions that buffer their writes until the commit, as TiKV's do. Used for SQL servers and etcd."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ __all__ = ["BufferedTransaction", "checked_keys", "checked_pairs", "write_confli
 
 
 def checked_keys(keys: Iterable[bytes]) -> list[bytes]:
-    """The different keys, in order. Raises ``TypeError``."""
+    """Return the distinct keys, sorted. Raises ``TypeError`` if a key is not ``bytes``."""
     return sorted({_require_bytes(key, "key") for key in keys})
 
 
 def checked_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
-    """A copy in the order of the keys. Raises ``TypeError``."""
+    """Return a copy sorted by key. Raises ``TypeError`` if a key or value is not ``bytes``."""
     return {key: _require_bytes(pairs[key], "value") for key in checked_keys(pairs)}
 
 
@@ -38,29 +38,33 @@ def _require_bytes(data: object, noun: str) -> bytes:
 
 
 class BufferedTransaction(Transaction):
-    """A transaction that collects its writes, and shows them to its own reads. A database adds how to read its
-    snapshot, how to lock, and how to commit. Keys are passed in their order."""
+    """A transaction that buffers its writes and makes them visible to its own reads.
+
+    Subclasses implement snapshot reads, locking and the commit. They receive keys in sorted order.
+    """
 
     def __init__(self, *, pessimistic: bool) -> None:
         self._pessimistic = pessimistic
         self._writes: dict[bytes, bytes | None] = {}
-        """``None`` deletes a key."""
+        """The buffered writes. A value of ``None`` deletes the key."""
         self._locked: set[bytes] = set()
         self._known = OwnWrites()
-        """The writes, and the values of the locked keys."""
+        """The values that override the snapshot: buffered writes, and the newest values of locked keys."""
         self._has_ended = False
 
     @abstractmethod
     async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
-        """The values that these keys have in the snapshot."""
+        """Read the keys from the snapshot."""
 
     @abstractmethod
     async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
-        """Like ``scan``, in the snapshot."""
+        """Scan the snapshot, ignoring buffered writes."""
 
     async def _lock(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
-        """Lock these keys, absent ones too, and return their values. A database without locks only reads them, and its
-        commit must prove that they are unchanged."""
+        """Lock the keys, including absent ones, and return their values.
+
+        A database without locks only reads the keys, and must verify at the commit that they are unchanged.
+        """
         return await self._read(keys)
 
     @abstractmethod

@@ -1,7 +1,7 @@
-"""What a database can do, in one record. The layers above the drivers ask nothing else about it.
+"""The ``Capabilities`` record, through which higher layers find out which features a database supports.
 
-A built-in driver declares the record as ``_ycsbpy_capabilities``. A plugin declares the flags and methods of
-``base.py``, which feed the record here, unless they are only namesakes of them (``ycsbpy.plugin_members``).
+A built-in driver declares the record as ``_ycsbpy_capabilities``. For a plugin, the record is built from the flags and
+methods of ``base.py``. Plugin attributes that merely collide with those names are ignored (``ycsbpy.plugin_members``).
 """
 
 from __future__ import annotations
@@ -45,74 +45,80 @@ _FLAGS = {
     "any_loop": int,
     "data_limits": DataLimits,
 }
-"""The fields that are also attributes of drivers, with the types that count. The first release had the first three."""
+"""The ``Capabilities`` fields that are also driver attributes, with the type that each attribute must have. The first
+three accept any value, as in the first release."""
 
 _TIKV_CATALOG = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE = "ycsbpy.databases.tikv.database:TikvDatabase"
-"""What each driver that ``needs_tikv`` gets. They are imported when they are needed."""
+"""The lazily imported catalog and database classes for every driver with ``needs_tikv``."""
 _TIDB_DATABASE = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Intent:
-    """What a job is going to do, for the checks of its database."""
+    """A summary of a planned job, which the database validates before the job starts."""
 
     command: Command
     config: Config
     table: str
     operations: frozenset[str]
-    """Names such as ``READ`` and ``READ_MODIFY_WRITE``, also for batches. A workload that does not say has all."""
+    """The job's operation names, such as ``READ`` and ``READ_MODIFY_WRITE``, whether batched or not. All names if the
+    workload declares none."""
     loads: bool
     writes: bool
     drops: bool
     """Whether the table is dropped after the checks (``dropdata``)."""
     largest_record: int
-    """The most bytes in all values of a record together; 0 if that is not known."""
+    """The maximum total size of a record's values in bytes; 0 if unknown."""
     warn: Callable[[str], None]
     longest_key: int = 0
-    """In bytes; 0 if that is not known."""
+    """The maximum key length in bytes; 0 if unknown."""
     is_scenario: bool = False
-    """Whether the workload makes its own calls, so that the table has no records with fields."""
+    """Whether the workload is a scenario, which makes its own calls instead of storing YCSB records."""
     own_tables: Sequence[str] = ()
-    """Those that a scenario names with ``tables=``."""
+    """The tables that a scenario declares with ``tables=``."""
     transactions: Sequence[bool | str] = ()
     """The values of ``transaction=`` with which the functions of a scenario are declared."""
     resumes: bool = False
     """Whether the job continues a load (``--resume``), and so may write some records again."""
     verifies: bool = False
-    """Whether the job counts what is missing, so that a missing table is no reason to refuse it."""
+    """Whether the job verifies data by counting missing records. A missing table is then not an error."""
     database: str = ""
-    """The name that the user gave it, such as ``cockroach``."""
+    """The database name as the user wrote it, such as ``cockroach``."""
     is_dry_run: bool = False
-    """Whether the server will not be asked, so that its usual limits are worth a warning."""
+    """Whether this is a dry run. The server is then not contacted, so checks warn about its default limits."""
 
 
 class Watcher(Protocol):
-    """Reads the servers of an open driver before and after a measured phase. Each call has a time limit, and raises
-    nothing if a server fails."""
+    """Collects server settings and counters before and after a measured phase.
+
+    Each method has a timeout, and does not raise if a server fails.
+    """
 
     async def begin(self, *, reads: bool) -> None:
-        """Without ``reads``, the user wants no diagnosis, and the servers are not asked."""
+        """Take the initial reading. If ``reads`` is false, diagnosis is disabled and no server is queried."""
 
     @property
     def servers(self) -> int:
-        """How many servers ``begin`` has read."""
+        """The number of servers that responded during ``begin``."""
 
     async def silent_servers(self) -> tuple[str, ...]:
-        """The addresses of those of these servers that do not answer now."""
+        """Return the addresses of the servers that responded during ``begin`` but do not respond now."""
 
     async def stop(self) -> None:
-        """The phase is over, perhaps by an exception. What ``begin`` has started must end."""
+        """Stop the background work that ``begin`` started. This is called even if the phase has failed."""
 
     async def end(self, summary: Summary) -> Summary:
-        """Return the summary with what the servers have shown. Their settings and counters go into a ``diagnosis``
+        """Take the final reading, and return the summary with the servers' settings and counters in a ``diagnosis``
         that has no findings yet."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Capabilities:
-    """What one database can do, and the functions through which a job reaches it. The flags are described in
-    ``base.py``. Each function gets the driver first."""
+    """The features that a database supports, and the hooks that a job calls.
+
+    The flags are documented in ``base.py``. Each hook takes the driver as its first argument.
+    """
 
     needs_tikv: bool = False
     keeps_data: bool = True
@@ -124,48 +130,50 @@ class Capabilities:
     """Whether the server writes nothing for an update that changes nothing."""
 
     scenario_calls: frozenset[str] = frozenset({"keys"})
-    """Which calls a driver with ``access`` has: those on ``keys``, ``sql`` and ``command``."""
+    """The APIs that scenarios can use: any of ``keys`` (key-value), ``sql`` and ``command``."""
     locks_keys: bool = True
-    """Whether a pessimistic transaction of a scenario waits for others."""
+    """Whether a scenario's pessimistic transaction locks keys and waits for other transactions' locks."""
 
     has_catalog: bool = False
     has_access: bool = False
     expects_clients: bool = False
     finds_unreachable: bool = False
-    """These four say whether the driver has ``catalog``, ``access``, ``expect_clients`` and ``unreachable_stores``."""
+    """Whether the driver implements ``unreachable_stores``. The three flags above do the same for ``catalog``,
+    ``access`` and ``expect_clients``."""
 
     address: Callable[[Any], str] | None = None
-    """Where a driver that is not open would connect to, without secrets."""
+    """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
     reports_waits_to: Callable[[Any, Callable[[str], None]], None] | None = None
-    """Lets ``open``, or a search of the catalog, say why it takes long."""
+    """Registers a callback that notifies the user when ``open`` or a catalog search is slow."""
     expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
-    """Gives an ``insert`` with a time to live as its last argument, if the driver's settings allow one."""
+    """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
+    one."""
     replaces_records: Callable[[Any, str], bool] | None = None
-    """Whether an insert into this table replaces a record with its key, for a database in which that is not certain."""
+    """Returns whether an insert into a table overwrites a record with the same key. Only set if that is not always
+    so."""
     check_job: Callable[[Any, Intent], None] | None = None
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
     check_server: Callable[[Any, Intent], Awaitable[None]] | None = None
-    """The same for what only the server can tell. The driver is open, and nothing may be written."""
+    """Raises ``UsageError`` if the server cannot run the job. The driver is open, but the hook must not write."""
     check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
-    """Raises for the arguments of ``db.command`` or ``db.sql`` that no server would get, and returns the statements of
-    a script. A dry run asks this."""
+    """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
     own_tables: Callable[[Any], OwnTables] | None = None
-    """For a database whose scenarios can name ``tables``."""
+    """Returns the manager of a scenario's ``tables=``, if the database supports them."""
     finish_cancelling: Callable[[Any], Awaitable[Problem | None]] | None = None
-    """Waits until the server has ended the calls that were given up. Returns a warning if it may not have."""
+    """Waits until the server has cancelled the abandoned calls. Returns a warning if some may still be running."""
     watcher: Callable[[Any], Watcher] | None = None
     native: Callable[[Any], NativePath] | None = None
     may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
-        """Programs and subclasses know the flags as attributes of the driver."""
+        """Copy non-default flags to the driver class, where programs and subclasses expect them as attributes."""
         for name in _FLAGS:
             if getattr(self, name) != getattr(_USUAL, name):
                 setattr(driver, name, getattr(self, name))
 
     @property
     def is_remote(self) -> bool:
-        """Whether the database works in other processes."""
+        """Whether the database runs outside the ycsbpy process."""
         return self.has_server or self.needs_tikv
 
     @property
@@ -180,7 +188,7 @@ _USUAL = Capabilities()
 
 
 def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
-    """The record of a driver, or of its class."""
+    """Return the capabilities of a driver or driver class."""
     flags: dict[str, Any] = {}
     for name, kind in _FLAGS.items():
         flags[name] = getattr(driver if has_value(driver, name, kind) else _USUAL, name)
@@ -195,7 +203,8 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
 
 
 def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[str]] = tuple) -> Catalog | None:
-    """The tables of an open driver. ``known`` are the names of the notes to look for, if it cannot list them."""
+    """Return an open driver's catalog, or ``None``. ``known`` supplies the metadata names to look up if the catalog
+    cannot list them."""
     if has_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own
     if not driver.needs_tikv:
@@ -205,18 +214,18 @@ def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[
 
 
 def native_path_of(driver: DriverBase) -> NativePath | None:
-    """The driver's way into the native engine, if it has one."""
+    """Return the driver's adapter for the native engine, or ``None``."""
     native = capabilities_of(driver).native
     return None if native is None else native(driver)
 
 
 def unwrapped(driver: DriverBase) -> DriverBase:
-    """The driver that reaches the database."""
+    """Return the underlying driver of a wrapper, or else the driver itself."""
     return driver.unwrapped if has_value(driver, "unwrapped", DriverBase) else driver
 
 
 def modifies_in_two_calls(driver: DriverBase) -> bool:
-    """Whether a read-modify-write is a read and an update."""
+    """Return whether the driver implements a read-modify-write as a separate read and update."""
     if has_value(driver, "modifies_in_two_calls", int):
         return driver.modifies_in_two_calls
     own = inspect.getattr_static(driver, "read_modify_write")

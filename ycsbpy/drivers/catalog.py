@@ -1,6 +1,6 @@
-"""What a driver can do with whole tables. ycsbpy needs it for descriptions, ``--resume``, ``drop`` and sweeps.
+"""Table management and metadata storage, which manifests, ``--resume``, ``drop`` and sweeps need.
 
-A driver offers this by returning a ``Catalog`` from ``catalog()``. Without one it loads and runs all the same.
+A driver supports these by returning a ``Catalog`` from ``catalog()``. Loads and runs also work without a catalog.
 """
 
 from __future__ import annotations
@@ -16,79 +16,87 @@ if TYPE_CHECKING:
 __all__ = ["NOTES", "UNMEASURED_S", "Catalog", "Selection"]
 
 UNMEASURED_S = 7 * 24 * 3600.0
-"""The timeout of a call that may work on a whole table, as in a schema, a check or a drop."""
+"""The timeout for unmeasured calls that may process a whole table, such as schema changes, checks and drops."""
 NOTES = "ycsbpy_notes"
-"""In an SQL database, the table with the notes about all others."""
+"""The name of the SQL table that stores ycsbpy's metadata about all other tables."""
 
 
 class Selection(Protocol):
-    """Decides what ``Catalog.drop`` deletes, and counts it. Keys are those of records, without the table's name."""
+    """Selects and counts the records that ``Catalog.drop`` deletes. Keys do not include the table's name."""
 
     all_keys: bool
-    """Whether the user wants the whole table deleted, also if no benchmark wrote it (``--all-keys``)."""
+    """Whether to delete the whole table, even data that no benchmark wrote (``--all-keys``)."""
     start: bytes
-    """Only keys that begin with this are offered. It is empty unless ``keyprefix`` contains a colon."""
+    """The prefix of the keys to pass to ``choose``. It is empty unless ``keyprefix`` contains a colon."""
 
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
-        """Return those keys of a page that must be deleted. ``rows`` reads some of them; it returns ``None`` for a
-        value that has no fields in the driver's layout, and leaves out keys that are gone."""
+        """Return the keys to delete from one page of keys.
+
+        ``rows`` is a function that reads records. It maps a key to ``None`` if the value is not in the driver's record
+        format, and omits keys that no longer exist.
+        """
 
     def check_fields(self, names: Iterable[str]) -> None:
-        """Before a table is dropped in one step: ``refuse`` unless these are the names of a benchmark's fields."""
+        """Call ``refuse`` unless the column names are those of a benchmark table. Use this before dropping a whole
+        table."""
 
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
-        """The same for a page of a table without a schema. The arguments are those of ``choose``."""
+        """Call ``refuse`` unless a benchmark wrote this page of records.
+
+        Use this before dropping a whole schemaless table. The arguments are the same as for ``choose``.
+        """
 
     def refuse(self, reason: str) -> None:
-        """Raise ``UsageError`` because the table is an application's, unless ``all_keys`` is set."""
+        """Raise ``UsageError`` because the table holds application data, unless ``all_keys`` is set."""
 
     def say(self, line: str) -> None:
-        """Tell the user what the deletion is waiting for."""
+        """Show the user a progress message about the deletion."""
 
     def dropped_whole(self) -> None:
-        """The database has dropped the table in one step, without offering its keys."""
+        """Record that the table was dropped in one step, rather than key by key."""
 
     def emptied_whole(self) -> None:
-        """The database has deleted all records in one step, and has kept the table."""
+        """Record that the table was truncated: all records were deleted in one step, and the table remains."""
 
 
 class Catalog(ABC):
-    """The tables of an open driver, and ycsbpy's notes about them.
+    """Manages an open driver's tables, and stores ycsbpy's metadata about them.
 
-    A note is a text of a few kB. Its name is empty, or has up to 32 ASCII letters, digits and hyphens. Notes are
-    stored outside their table, where all commands see them. Each method has a time limit, and raises ``ClusterError``
-    with one line if the database fails.
+    A metadata entry ("note") is a text of a few kB. Its name is empty, or has up to 32 ASCII letters, digits and
+    hyphens. Entries are stored outside their table, where all commands see them. Each method has a timeout, and raises
+    ``ClusterError`` with a one-line message if the database fails.
     """
 
     separator: ClassVar[str] = ":"
-    """What stands between a table's name and a record's key, for messages that show a stored key."""
+    """The separator between the table name and the record key, for messages that show a stored key."""
     _ycsbpy_drops_whole: ClassVar[bool] = False
-    """Whether ``drop`` either refuses a table, or drops it in one step."""
+    """Whether ``drop`` is all or nothing: it drops the table in one step, or raises an error."""
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:
-        """All notes about a table, by name. This creates nothing, because the user may only be allowed to read."""
+        """Return a table's metadata entries by name. This must create nothing, because the user may have read-only
+        access."""
 
     @abstractmethod
     async def write_note(self, table: str, name: str, text: str) -> None:
-        """Store a note, or replace it."""
+        """Create or replace a metadata entry."""
 
     @abstractmethod
     async def delete_note(self, table: str, name: str) -> None:
-        """Delete a note, if it exists."""
+        """Delete a metadata entry, if it exists."""
 
     async def forget(self, table: str) -> None:
-        """Delete all notes about a table that was dropped, the one with the empty name last."""
+        """Delete all metadata of a dropped table. The entry with the empty name is deleted last."""
         for name in sorted(await self.notes(table), reverse=True):
             await self.delete_note(table, name)
 
     @abstractmethod
     async def is_empty(self, table: str) -> bool:
-        """Whether the table does not exist, or has no keys at all."""
+        """Return whether the table is missing or has no keys."""
 
     async def create(self, table: str) -> None:  # noqa: B027  optional
         """Create the table unless it exists. This is called before a command writes to it."""
@@ -98,9 +106,9 @@ class Catalog(ABC):
 
     @abstractmethod
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        """Delete what a benchmark wrote. Return lines for the user about what stays, such as space on disks.
+        """Delete the data that a benchmark wrote. Return messages for the user about what remains, such as disk space.
 
-        Where a table is a prefix of keys, pass all its keys to ``selection.choose`` in pages, and delete the chosen
-        ones. Where it is an object of the database, pass its columns to ``selection.check_fields`` or all its keys to
+        If a table is a key prefix, pass all its keys to ``selection.choose`` in pages, and delete the chosen keys. If a
+        table is a database object, pass its columns to ``selection.check_fields`` or all its keys to
         ``selection.check_records``; then drop it and call ``selection.dropped_whole``.
         """

@@ -1,4 +1,5 @@
-"""What became of a job's connections. All pools note it in the log of their context, so no driver has to pass it on."""
+"""Records a job's connection losses and reconnects. The log is in a context variable, so drivers need not pass it to
+their pools."""
 
 from __future__ import annotations
 
@@ -20,23 +21,27 @@ __all__ = ["ConnectionLog", "connection_log", "logging_to"]
 
 
 class ConnectionLog:
-    """Counts the connections that were lost, made again or replaced during a phase, and turns that into warnings. A
-    ``place`` names a server, like ``mysql at 127.0.0.1:3306``."""
+    """Counts the connections that were lost, reopened or replaced during a phase, and builds warnings from the counts.
+
+    Servers are identified by labels such as ``mysql at 127.0.0.1:3306``.
+    """
 
     def __init__(self) -> None:
         self.listeners: list[Callable[[], None]] = []
-        """Called at each sign that a server has restarted or was replaced, so that it may have lost writes."""
+        """Callbacks for any sign of a restart or failover, after which the server may have lost writes."""
         self.why_not_renewed = ""
         self.pooler_with_settings = ""
-        """The place of a pooler whose connections a scenario has set up."""
+        """The label of a connection pooler through which a scenario's ``on_connect`` has changed session settings."""
         self.setting_before_run = ""
-        """A statement of ``before_run`` that changes only its own connection."""
+        """A statement sent by ``before_run`` that changes a session setting, and therefore does not affect the
+        clients."""
         self.cache_warning: Problem | None = None
-        """Set while the clients connect, if the run's statements will not fit the prepared statement cache."""
+        """A warning that the run's statements will not fit the prepared statement cache. Set while the clients
+        connect."""
         self.clear()
 
     def clear(self) -> None:
-        """A phase begins."""
+        """Reset the counts for a new phase."""
         self._lost: Counter[str] = Counter()
         self._made_again: Counter[str] = Counter()
         self._left_out: dict[str, str] = {}
@@ -45,7 +50,8 @@ class ConnectionLog:
         self._displaced: Counter[tuple[str, str]] = Counter()
 
     def disturbed(self) -> None:
-        """Tell the listeners. Drivers call this, on their event loop, when a server has changed its role."""
+        """Notify the listeners of a possible failover. Drivers call this on their event loop when a server changes its
+        role."""
         for listener in self.listeners:
             listener()
 
@@ -58,23 +64,23 @@ class ConnectionLog:
             self._made_again[place] += 1
 
     def renewed(self, place: str, message: str) -> None:
-        """All connections to a server are made again, because its message shows that it is the wrong one."""
+        """Record that all connections to a server are being reopened after an error such as "read only"."""
         self._signs.setdefault(place, message)
         self._renewed[place] += 1
         self.disturbed()
 
     @property
     def has_renewed(self) -> bool:
-        """Whether a server has sent a response such as "read only"."""
+        """Whether connections were reopened after an error such as "read only"."""
         return bool(self._renewed)
 
     def left_out(self, place: str, reason: str) -> None:
-        """One of several servers has not taken a connection, or has lost its last one."""
+        """Record that one of several servers gets no load, because it rejected a connection or lost its last one."""
         self._left_out.setdefault(place, reason)
         self.disturbed()
 
     def displaced(self, place: str, count: int, advice: str) -> None:
-        """Prepared statements were closed, to make room for others."""
+        """Record that prepared statements were evicted from a full cache."""
         if self.cache_warning is None:
             self._displaced[place, advice] += count
 
@@ -114,13 +120,13 @@ _LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=No
 
 
 def connection_log() -> ConnectionLog:
-    """The log of this context, or else a new one."""
+    """Return the current context's connection log, or a throwaway log if there is none."""
     return _LOG.get() or ConnectionLog()
 
 
 @contextmanager
 def logging_to(log: ConnectionLog) -> Iterator[ConnectionLog]:
-    """The log for this block, and for the tasks that it starts."""
+    """Make ``log`` the connection log within the ``with`` block and the tasks that it starts."""
     token = _LOG.set(log)
     try:
         yield log

@@ -1,4 +1,4 @@
-"""What a driver lacks, or its database cannot hold. Workloads that need more are refused before they begin."""
+"""A driver's missing features and size limits. Workloads that exceed them are rejected before they start."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ __all__ = ["DataLimits"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataLimits:
-    """The default has no limits. The tests of the contract stay within those that a driver declares."""
+    """The limits of a driver and its database; by default, none. The driver contract tests stay within these limits."""
 
     scans: bool = True
     """Whether records can be read in key order. If not, ``scan`` returns ``FAILED``."""
     any_bytes: bool = True
-    """Whether keys and values can be any bytes. If not, they are UTF-8 without NUL, and others may be ``FAILED``."""
+    """Whether keys and values may be arbitrary bytes. If not, they must be UTF-8 without NUL, or the call may fail."""
     key_bytes: int | None = None
-    """The length of the longest key, without the table's name."""
+    """The maximum key length in bytes, excluding the table's name."""
     record_bytes: int | None = None
-    """The most bytes in all values of a record together."""
+    """The maximum total size of a record's values, in bytes."""

@@ -1,4 +1,4 @@
-"""Turns what a user writes for a database into its name and properties, so that nothing else has to know URLs.
+"""Parses the database argument, a name or a URL, into a name and properties. Other code then need not handle URLs.
 
 >>> split_database("postgres://ann@db:6432/bench?sslmode=require")
 ('pg', {'pg.host': 'db', 'pg.port': '6432', 'pg.user': 'ann', 'pg.db': 'bench', 'pg.sslmode': 'require'})
@@ -16,8 +16,10 @@ __all__ = ["database_hint", "split_database"]
 
 
 def split_database(text: str) -> tuple[str, dict[str, str]]:
-    """Return the name of the database that a name or a URL stands for, and the URL's properties as ``flags`` for
-    ``load_config``. Raises ``UsageError``."""
+    """Parse a database name or URL into the name and the properties that the URL sets.
+
+    Pass the properties to ``load_config`` as ``flags``. Raises ``UsageError``.
+    """
     if not is_url(text):
         return text, {}
     remember("database", text)
@@ -31,7 +33,8 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
 
 
 def database_hint(name: str) -> str:
-    """``'; write …'`` for another name of a database that we have, or an empty string."""
+    """Return a hint ``'; write …'`` if ``name`` is an alternative name of a supported database, otherwise an empty
+    string."""
     meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.other_names)]
     if not meant:
         return ""

@@ -1,8 +1,8 @@
-"""Keeps records in a dictionary. This shows what the contract means, and measures ycsbpy's own overhead.
+"""An in-memory driver: the reference implementation of the driver contract, also used to measure ycsbpy's overhead.
 
-``MemoryTables`` stores the records and has the contract's calls as plain functions. Drivers of both forms, and one that
-fails on purpose (``ycsbpy.testing.ScriptedDriver``), are thin wrappers around it. The keys are sorted at the first scan
-and kept sorted from then on, so workloads without scans have no cost for this.
+``MemoryTables`` stores the records and implements the contract's calls as plain functions. Async and blocking drivers,
+and the fault-injecting ``ycsbpy.testing.ScriptedDriver``, are thin wrappers around it. The keys are sorted at the first
+scan and kept sorted afterwards, so workloads without scans do not pay for sorting.
 """
 
 from __future__ import annotations
@@ -50,14 +50,14 @@ class _Table:
 
 
 class MemoryTables:
-    """Tables of records, with the calls and results of a driver. Not thread-safe.
+    """In-memory tables with the same methods and results as a driver. Not thread-safe.
 
     A returned row never changes: an update replaces the row with a new one.
     """
 
     def __init__(self, fields: Sequence[str] = ()) -> None:
-        """``fields`` are the configured fields, in order. Other fields are allowed and follow them in the order in
-        which they were first written."""
+        """Create empty storage. Rows list the configured ``fields`` first, then any other fields in the order first
+        written."""
         self._fields = list(fields)
         self._position = {name: position for position, name in enumerate(fields)}
         self._tables: dict[str, _Table] = {}
@@ -101,7 +101,7 @@ class MemoryTables:
         return _DONE
 
     def pairs(self, table: str) -> MemoryPairs:
-        """The keys and values of a table, which are kept apart from its records."""
+        """Return a table's key-value store, which is separate from its YCSB records."""
         return self._table(table).pairs
 
     def clear(self) -> None:
@@ -128,7 +128,7 @@ def _only_fields(row: Row, fields: Sequence[str]) -> Row:
 
 
 class MemoryDriver(Driver):
-    """``MemoryTables`` as an asyncio driver. Its calls never wait."""
+    """An asyncio driver backed by ``MemoryTables``. Its calls never suspend."""
 
     name: ClassVar[str] = "memory"
     any_loop: ClassVar[bool] = True
@@ -136,7 +136,8 @@ class MemoryDriver(Driver):
     batches: ClassVar[bool] = True
 
     def __init__(self, tables: MemoryTables | None = None) -> None:
-        """``tables`` keeps its records after ``close``. Without it, ``close`` removes all records."""
+        """Create the driver. If ``tables`` is given, the records survive ``close``; otherwise ``close`` removes
+        them."""
         self._own = tables is None
         self.tables = MemoryTables() if tables is None else tables
 

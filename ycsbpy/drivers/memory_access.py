@@ -1,7 +1,7 @@
-"""Calls on keys and values (``access``) for the memory driver.
+"""The key-value API of the memory driver.
 
-Transactions read a snapshot. Pessimistic ones do not wait for each other: they have a conflict if a key that they have
-locked was changed.
+Transactions read a snapshot. Pessimistic transactions do not wait for each other: they fail with a conflict if a key
+that they locked was changed.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ __all__ = ["MemoryAccess", "MemoryPairs", "count_growth"]
 
 _ABSENT = (None, math.inf)
 _PER_VALUE = 150
-"""About the bytes that Python's objects add."""
+"""The approximate Python object overhead per stored value, in bytes."""
 _growth = Growth("the database memory")
 
 
 def count_growth(key_bytes: int, values: Collection[bytes]) -> None:
-    """Call this before values are kept. It ends the job if the memory is nearly full."""
+    """Account for values that are about to be stored, and abort the job if memory is nearly full."""
     _growth.add(key_bytes + sum(map(len, values)) + _PER_VALUE * (1 + len(values)))
 
 
@@ -39,7 +39,7 @@ class MemoryPairs:
 
     def __init__(self) -> None:
         self._values: dict[bytes, tuple[bytes, float]] = {}
-        """Each value, and when it expires."""
+        """The value and expiry time of each key."""
         self._order = SortedKeys()
         self.open: set[_Transaction] = set()
 
@@ -54,7 +54,7 @@ class MemoryPairs:
         return list(islice(pairs, min(count, len(self._values))))
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
-        """``None`` deletes the key."""
+        """Store a value, or delete the key if the value is ``None``."""
         _growth.add(len(key) + len(value or b"") + _PER_VALUE)
         for transaction in self.open:
             transaction.keep(key, self.get(key))
@@ -67,7 +67,7 @@ class MemoryPairs:
 
 
 class MemoryAccess(AutoCommit):
-    """A scenario's calls on one table in memory. It has both transactions and the calls of raw data."""
+    """The key-value API for one in-memory table. It supports transactions as well as TTLs and compare-and-swap."""
 
     def __init__(self, pairs: MemoryPairs, *, atomic: bool) -> None:
         super().__init__(0)
@@ -103,11 +103,11 @@ class _Transaction(Transaction):
         self._locked: set[bytes] = set()
         self._changed: set[bytes] = set()
         self._known = OwnWrites()
-        """Its writes, and the old values of the keys that others have changed since it began."""
+        """The transaction's writes, and the snapshot values of keys that other writers have changed since it began."""
         pairs.open.add(self)
 
     def keep(self, key: bytes, old: bytes | None) -> None:
-        """Somebody else is about to change a key."""
+        """Save a key's snapshot value before another writer changes it."""
         self._changed.add(key)
         if key not in self._known.values:
             self._known.update({key: old})

@@ -1,8 +1,7 @@
-"""Tells ycsbpy's own reads from those of a workload.
+"""Routes ycsbpy's internal reads to the leader, even if the workload reads from replicas.
 
-A user may let a workload read from replicas, which lag. A check that did the same would report records as lost that
-have only not arrived there. So checks run in ``reading_the_leader()``, and a driver that can read from replicas asks
-``reads_the_leader()`` before each read.
+Replicas lag, so a check that read from them would report unreplicated records as lost. Checks therefore run in
+``reading_the_leader()``, and drivers that support replica reads call ``reads_the_leader()`` before each read.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ _READS_THE_LEADER = ContextVar("reads_the_leader", default=False)
 
 @contextmanager
 def reading_the_leader() -> Iterator[None]:
-    """Make the reads of this block, and of the tasks that it starts, see every acknowledged write."""
+    """Make reads see every acknowledged write, within the ``with`` block and the tasks that it starts."""
     token = _READS_THE_LEADER.set(True)
     try:
         yield
@@ -30,5 +29,5 @@ def reading_the_leader() -> Iterator[None]:
 
 
 def reads_the_leader() -> bool:
-    """Whether a read must go where the writes went, whatever the user's read preference."""
+    """Return whether reads must go to the leader, regardless of the user's read preference."""
     return _READS_THE_LEADER.get()

@@ -1,7 +1,7 @@
-"""What a database can do with the tables that a scenario names with ``tables=``.
+"""The interface for managing the tables that a scenario declares with ``tables=``.
 
-They are collections on MongoDB, and prefixes of keys on Redis. ``tables/ownership.py`` decides which of them a
-load may fill and a drop may delete. Each method has a time limit, and raises ``ClusterError`` if the database fails.
+These are collections on MongoDB, and key prefixes on Redis. ``tables/ownership.py`` decides which tables a load may
+fill and a drop may delete. Each method has a timeout, and raises ``ClusterError`` if the database fails.
 """
 
 from __future__ import annotations
@@ -35,56 +35,56 @@ __all__ = [
 ]
 
 COMPUTED = "__computed__"
-"""In a text from a scenario's source code, this replaces each part that is known only at run time."""
+"""The placeholder for run-time expressions in a string extracted from a scenario's source code."""
 
 
 class ScriptRefusedError(NotSupportedError):
-    """A statement or a command was not sent, because it would or might do harm."""
+    """A statement or command was not sent, because it could damage data that the scenario does not own."""
 
 
 class DatabaseObject(NamedTuple):
-    """Something that a statement can create and drop, such as a view, a type or a trigger. Notes store these fields."""
+    """A schema object such as a view, type or trigger. The fields are stored in the table's metadata."""
 
     kind: str
-    """The words after ``DROP``, in lower case."""
+    """The object type as written after ``DROP``, in lower case."""
     schema: str
     name: str
     reference: str
-    """How ``DROP`` names it."""
+    """The object's name as written in a ``DROP`` statement."""
     identity: str
-    """Tells it from a later object of the same name."""
+    """A value that distinguishes this object from a later one with the same name."""
     table: str = ""
-    """The name of the table or extension with which it is dropped, as an index is."""
+    """The table or extension whose drop also drops this object, such as an index's table."""
     parent: str = ""
-    """The ``reference`` of that."""
+    """The ``reference`` of the table or extension that this object belongs to."""
 
     def __str__(self) -> str:
         return f"the {self.kind} {self.reference}"
 
 
 class Definitions(NamedTuple):
-    """The existing objects that some statements name."""
+    """The existing objects whose names appear as targets of a script's ``CREATE`` and ``RENAME`` statements."""
 
     created: Sequence[DatabaseObject] = ()
     renamed: Sequence[DatabaseObject] = ()
-    """The objects that may be the user's, because the statements rename an existing object to their name."""
+    """The targets of renames. These objects existed under another name, so they may belong to the user."""
 
 
 class Holdings(NamedTuple):
-    """What exists after a function of a scenario has run."""
+    """The tables and objects that a scenario owns or has created, after one of its hooks has run."""
 
     tables: Sequence[str]
-    """Those of ``tables=`` that cannot be somebody else's."""
+    """The tables in ``tables=`` that certainly belong to the scenario."""
     objects: Sequence[DatabaseObject]
-    """What else the scenario owns."""
+    """The objects that the scenario owns in addition to ``tables=``."""
     replaceable: Sequence[DatabaseObject]
-    """What is left of ``Rights.replaceable``."""
+    """The objects in ``Rights.replaceable`` that still exist."""
     of_before_run: Sequence[DatabaseObject] = ()
-    """What this call of ``before_run`` has created for the user."""
+    """The objects that this call of ``before_run`` has created. They belong to the user."""
 
 
 class Purpose(StrEnum):
-    """The functions of a scenario that may change the schema."""
+    """The scenario hooks that may change the database schema."""
 
     SCHEMA = auto()
     AFTER_LOAD = auto()
@@ -98,82 +98,90 @@ class Purpose(StrEnum):
 
 @dataclass(slots=True)
 class Rights:
-    """What the statements of such a function may drop, empty or replace."""
+    """The tables and objects that a scenario's schema hook may drop, truncate or replace."""
 
     purpose: Purpose
     names: Sequence[str]
-    """All that ``tables=`` names."""
+    """All table names declared in ``tables=``."""
     tables: Sequence[str]
-    """Those of them that are proven to be the scenario's."""
+    """The declared tables that are verified to belong to the scenario."""
     objects: Sequence[DatabaseObject]
-    """What else the scenario has created, by its note."""
+    """The other objects that the scenario has created, according to its metadata."""
     replaceable: Sequence[DatabaseObject]
-    """What the scenario has created, but does not own. Only its own statements may remove these objects."""
+    """The objects that the scenario has created but does not own. Only the scenario's statements may remove them."""
     say: Callable[[str], None]
     foreign_serials: Collection[str] = ()
-    """The serial numbers of all tables that existed before the function, and were not the scenario's."""
+    """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
     mistaken: set[str] = field(default_factory=set)
-    """The references of the user's tables that the scenario has tried to create, and so mistakes for its own."""
+    """The user's existing tables that the scenario has tried to create, and therefore wrongly treats as its own."""
     is_trusted: bool = False
     """Whether the statements may also remove the user's objects. This is never true in a load."""
     advice: str = ""
-    """The end of a refusal, which says how the user can allow the statement."""
+    """The hint appended to a rejection message, explaining how to allow the statement."""
     is_ready: bool = False
-    """Whether the schema has ended without an error."""
+    """Whether the ``schema`` hook has completed without an error."""
     sent_before: frozenset[str] | None = frozenset()
-    """Checksums of the definitions that an earlier call of ``after_load`` has sent, and that the server did not refuse.
-    Such a definition may meet its own object. ``None`` if the release of that call has not noted them."""
+    """Checksums of the DDL statements that an earlier ``after_load`` call sent and the server did not reject.
+
+    Their objects may already exist. ``None`` if that call was made by a release that did not record checksums.
+    """
     sent: set[str] = field(default_factory=set)
-    """The same for this call."""
+    """Checksums of the DDL statements that the current ``after_load`` call has sent."""
     note_sent: Callable[[], Awaitable[None]] | None = None
-    """Stores ``sent``. Only ``after_load`` has it."""
+    """A callback that saves ``sent`` in the metadata. Set only for ``after_load``."""
     note_planned: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
-    """Stores the names that statements are about to create, in case the command is killed. Only a load has it."""
+    """A callback that saves the names of objects about to be created, in case the process is killed. Set only in a
+    load."""
 
 
 class Guard:
-    """Checks the statements of one function, and learns what they create. This base class is for the databases
-    without scripts, which create nothing but ``tables=``."""
+    """Checks the statements of one schema hook, and tracks the objects that they create.
+
+    This base class serves databases without SQL scripts, where a scenario creates only its ``tables=``.
+    """
 
     may_be_at_work = True
-    """After a failure: whether the server may still work on a statement that was given up."""
+    """Whether the server may still be executing an abandoned statement after the hook has failed."""
     is_repeatable = False
-    """Whether the function has only read and defined objects so far, so that a second call writes nothing twice."""
+    """Whether the hook has sent only reads and DDL so far, so that a retry writes nothing twice."""
 
     def __init__(self, rights: Rights) -> None:
         self.rights = rights
 
     async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        """Describe a write to a table of ``Rights.mistaken`` in these texts from source code; empty if none writes."""
+        """Search source code strings for a write to a table in ``Rights.mistaken``. Return its description, or an empty
+        string."""
         return ""
 
     async def holdings(self, *, has_failed: bool) -> Holdings:
-        """Return what the scenario owns after the function has ended."""
+        """Return the tables and objects that the scenario owns after the hook has ended."""
         return Holdings(self.rights.names, self.rights.objects, self.rights.replaceable)
 
 
 GUARD: ContextVar[Guard | None] = ContextVar("guard", default=None)
-"""The guard of the function that runs. Sessions find it here."""
+"""The guard of the running schema hook, which sessions use to check their statements."""
 
 
 @dataclass(frozen=True, slots=True)
 class LoadLog:
-    """The blocks of records that an SQL server has committed. The transaction of a block adds the block's entry, so
-    the log is true even after a crash."""
+    """The log of the load batches that an SQL server has committed.
+
+    Each batch adds its log entry in its own transaction, so the log is accurate even after a crash.
+    """
 
     loaded: Sequence[range]
-    """In order; no two of them touch."""
+    """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
     is_torn: bool
-    """Whether an entry was begun and not finished, because a statement of the load has committed within a block."""
+    """Whether the log has an unfinished entry, because a load statement committed in the middle of a batch."""
     begin_entry: Callable[[int], tuple[str, Sequence[object]]]
     finish_entry: Callable[[range], tuple[str, Sequence[object]]]
-    """The first and the last statement of a block, with their values."""
+    """Builds a batch's last statement and its parameters. ``begin_entry`` builds the first."""
     read_again: Callable[[], Awaitable[LoadLog]]
     compact: Callable[[], Awaitable[None]]
     """Merges adjacent entries in the database, which keeps the log small."""
 
     def missing(self, records: range) -> list[range]:
-        """The runs of these records that are in no block."""
+        """Return the subranges of ``records`` that no committed batch covers."""
         runs, first = [], records.start
         for place in range(bisect_right(self.loaded, first, key=lambda run: run.stop), len(self.loaded)):
             if self.loaded[place].start >= records.stop:
@@ -187,118 +195,128 @@ class OwnTables(ABC):
     """Finds, marks and drops the tables of a scenario in one database."""
 
     noun: ClassVar[str] = "table"
-    """What the database calls one of them."""
+    """The database's term for a table, such as "collection", for messages."""
     has_objects: ClassVar[bool] = False
-    """Whether a scenario can own more than ``tables=`` in this database."""
+    """Whether a scenario can own other objects, such as views, in addition to its ``tables=``."""
     stores_in_key_order: ClassVar[bool] = False
-    """Whether the layout of a table is the same for any order of its inserts. In PostgreSQL's heap it is not, and the
-    planner reads ranges differently if the rows were not inserted in key order."""
+    """Whether rows are stored in key order regardless of the insert order. This is false for PostgreSQL's heap, where
+    the insert order affects the plans of range queries."""
 
     @abstractmethod
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
-        """For each of these tables that exists, a text that tells it from an earlier one of the same name. The text is
-        empty in a database that cannot tell. Raises ``UsageError`` for a name that the database cannot have."""
+        """Return an identity string for each existing table, which distinguishes it from earlier tables with the same
+        name.
+
+        The string is empty if the database provides no identity. Raises ``UsageError`` for an invalid table name.
+        """
 
     async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        """The tables with a ``present`` identity that are proven to be those that had the ``noted`` one."""
+        """Return the tables whose current identity matches the identity recorded in the metadata."""
         return [name for name, identity in present.items() if noted.get(name) == identity]
 
     def lasting_identity(self, identity: str) -> str:
-        """The part of an identity that stays when the table is rebuilt. ``proven`` accepts it as the noted one."""
+        """Return the part of a table's identity that survives a rebuild. ``proven`` accepts it as a recorded
+        identity."""
         return identity
 
     async def serials(self) -> set[str]:
-        """The serial numbers of all tables, as far as the database shows them."""
+        """Return the server's internal ids of all tables, if the database exposes them."""
         return set()
 
     def serial_of(self, identity: str) -> str:
-        """The part of an identity that stays when the table is renamed, and that no copy has; empty if unknown."""
+        """Extract the internal table id from an identity; empty if unknown. The id survives a rename, and differs in a
+        copy."""
         return ""
 
     async def database_name(self) -> str:
-        """Empty if databases have no names."""
+        """Return the current database's name, or an empty string if databases have no names."""
         return ""
 
     async def claim(self, names: Sequence[str]) -> dict[str, str]:
-        """Return the identities of tables that did not exist before the scenario's schema was called. A database that
-        needs no schema creates the tables here, or returns the identities that they will have."""
+        """Take ownership of tables that did not exist before the ``schema`` hook ran, and return their identities.
+
+        A schemaless database creates the tables here, or returns the identities that they will have.
+        """
         return await self.identities(names)
 
     def guard(self, rights: Rights) -> Guard:
         return Guard(rights)
 
     async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        """Those of the noted objects that still exist."""
+        """Return the recorded objects that still exist."""
         return []
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        """The objects that have the names of these now, whoever has created them."""
+        """Return the existing objects with the same names as ``objects``, regardless of who created them."""
         return []
 
     async def dependent_views(
         self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
     ) -> list[DatabaseObject]:
-        """The views among the ``candidates`` that cannot exist without these tables and objects."""
+        """Return the views among ``candidates`` that depend on the given tables and objects."""
         return []
 
     async def definitions_in(self, texts: Sequence[str]) -> Definitions:
-        """Find what the statements among these texts create or rename, without sending them."""
+        """Find the existing objects that the SQL in ``texts`` would create or rename, without executing it."""
         return Definitions()
 
     async def other_notes(self, table: str, name: str) -> dict[str, str]:
-        """The notes of this name that other tables have beside those of ``table``, if they can be listed."""
+        """Return the metadata entry ``name`` of every table except ``table``, if the database can list them."""
         return {}
 
     async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
-        """The names by which the connections of the clients find other tables than all other connections."""
+        """Return the table names that resolve to different tables on the clients' connections than on other
+        connections."""
         return []
 
     @abstractmethod
     async def are_empty(self, names: Sequence[str]) -> bool:
-        """Whether it is certain that none of these tables has data. Some may not exist."""
+        """Return whether all of these tables are certainly empty or missing."""
 
     @abstractmethod
     async def drop(
         self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
     ) -> None:
-        """Delete these tables and objects, and nothing else; ``say`` shows progress. If something of somebody else
-        needs one of them, a drop ``at_once`` deletes nothing, and raises ``UsageError``. A schema or an extension that
-        others use just stays."""
+        """Drop exactly these tables and objects, reporting progress through the callback.
+
+        If an object outside the scenario depends on one of them, a drop with ``at_once`` deletes nothing and raises
+        ``UsageError``. A schema or extension that others use is kept.
+        """
 
     @abstractmethod
     async def drop_statement(self, names: Sequence[str]) -> str:
-        """What users can send themselves to delete these tables, if ycsbpy must not."""
+        """Return a statement for the user to drop these tables manually, for cases where ycsbpy must not."""
 
     async def analyze(self, names: Sequence[str], clients: int, say: Callable[[str], None]) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load, for up to ``clients`` tables at a time."""
 
     async def create_key_table(self, table: str) -> None:  # noqa: B027  optional
-        """Create the table for a scenario's calls on keys, so that its first call need not. Raises ``UsageError`` if
-        another table has that name."""
+        """Create the table behind a scenario's key-value API, before the first call needs it. Raises ``UsageError`` if
+        a different table has that name."""
 
     async def has_key_table(self, table: str) -> bool:
-        """Whether that table exists. One with other columns does not count."""
+        """Return whether the key-value table exists and has the expected columns."""
         return False
 
     async def drop_key_table(self, table: str) -> None:  # noqa: B027  optional
-        """Delete that table, after ``has_key_table`` has found it."""
+        """Drop the key-value table. Call ``has_key_table`` first."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
-        """Why a crash or a rollback can leave other rows in these tables than the log of the load says; empty if it
-        cannot."""
+        """Return why these tables could disagree with the load log after a crash or rollback; empty if they cannot."""
         return ""
 
     async def is_spread(self) -> bool:
-        """Whether the records are on several servers, so that a crash can take them without the notes."""
+        """Return whether the records are sharded over several servers, so that a crash can lose records but keep the
+        metadata."""
         return False
 
     @abstractmethod
     async def repeatable_calls(self) -> Callable[[Any], bool]:
-        """Return a test whether a statement's text, or a command's words, change nothing when they are sent again."""
+        """Return a predicate that tests whether a statement or command is idempotent."""
 
     async def load_log(self, table: str) -> LoadLog | None:
-        """The log of the scenario whose notes are those of ``table``; ``None`` if the database keeps no such logs."""
+        """Return the load log stored under ``table``, or ``None`` if the database keeps no load logs."""
         return None
 
     async def clear_load_log(self, table: str) -> None:  # noqa: B027  optional
-        """Forget all blocks, because their tables are gone."""
+        """Delete all entries of the load log, because the loaded tables are gone."""

@@ -1,4 +1,4 @@
-"""What a transaction sees instead of the stored values, and scans that combine the two. All drivers share this."""
+"""Read-your-writes for all drivers: overlays a transaction's uncommitted writes on its snapshot, including in scans."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 __all__ = ["OwnWrites"]
 
 _MOST_SPARE = 64
-"""A scan's first request asks for one more pair for each deleted key in its range, up to this number."""
+"""The maximum number of extra pairs that a scan's first request fetches to make up for keys deleted in the
+transaction."""
 
 
 class _Range(NamedTuple):
-    """The keys that a scan asks for.
-
-    ``start <= key < end``, in a direction. ``None`` is the end of the table."""
+    """The key range ``start <= key < end`` and direction of a scan. An ``end`` of ``None`` means the end of the
+    table."""
 
     start: bytes
     end: bytes | None
@@ -41,25 +41,27 @@ class _Range(NamedTuple):
         return takewhile(lambda key: self.end is None or key < self.end, keys.starting_at(self.start))
 
     def split_after(self, key: bytes) -> tuple[_Range, _Range]:
-        """The part that a scan has passed with this key, and the rest."""
+        """Split the range into the part scanned up to and including ``key``, and the remainder."""
         if self.reverse:
             return self._replace(start=key), self._replace(end=key)
         return self._replace(end=key + b"\0"), self._replace(start=key + b"\0")
 
 
 class _HiddenRanges:
-    """Ranges in which all stored keys are replaced. Without them, a transaction that empties a queue would read all
-    entries that it has deleted again for each next one."""
+    """Key ranges that scans can skip, because the transaction has overwritten or deleted every stored key in them.
+
+    Otherwise, a transaction that drains a queue would reread all deleted entries to find each next entry.
+    """
 
     def __init__(self) -> None:
-        self._edges: list[bytes] = []  # the starts and ends in turn
+        self._edges: list[bytes] = []  # alternating starts and ends
 
     def add(self, start: bytes, end: bytes) -> None:
         first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
         self._edges[first:last] = [edge for edge, place in ((start, first), (end, last)) if place % 2 == 0]
 
     def skip_beginning(self, keys: _Range) -> _Range:
-        """The range without a hidden beginning."""
+        """Return the scan range without any leading part that is fully overwritten or deleted."""
         if not keys.reverse:
             if (place := bisect_right(self._edges, keys.start)) % 2:
                 return keys._replace(start=self._edges[place])
@@ -69,21 +71,21 @@ class _HiddenRanges:
 
 
 class _KeyOrder(NamedTuple):
-    """The written keys in their order: those with a value, and the deleted ones."""
+    """A transaction's written keys and deleted keys, as two sorted sets."""
 
     present: SortedKeys
     deleted: SortedKeys
 
 
 class OwnWrites:
-    """The values that replace those of a transaction's snapshot. The time of a scan does not depend on their number.
+    """The values that override a transaction's snapshot. Scan time is independent of the number of values.
 
-    The keys are sorted at the first scan, so a transaction without scans has no cost for this.
+    The keys are sorted at the first scan, so a transaction without scans does not pay for sorting.
     """
 
     def __init__(self) -> None:
         self.values: dict[bytes, bytes | None] = {}
-        """``None`` is a deleted key. Only ``update`` may change this."""
+        """The overriding value of each key, or ``None`` if deleted. Modify only through ``update``."""
         self._order: _KeyOrder | None = None
         self._hidden = _HiddenRanges()
 
@@ -106,7 +108,8 @@ class OwnWrites:
         reverse: bool,
         keys_only: bool,
     ) -> Pairs:
-        """Like ``Calls.scan``. ``stored`` is the same call on the snapshot."""
+        """Scan the snapshot through ``stored``, and merge in the transaction's writes. See ``Calls.scan`` for the
+        arguments."""
         if not self.values:
             return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()
@@ -133,7 +136,8 @@ class OwnWrites:
         return found
 
     def end_for(self, start: bytes, end: bytes, count: int) -> bytes:
-        """An end that is enough for a forward scan, for a library that looks at all writes in its range."""
+        """Return a tighter end key that still yields ``count`` pairs in a forward scan. This helps libraries that visit
+        every buffered write in the range."""
         keys = _Range(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys().present)
         return next(islice(keys, min(count, len(self.values)), None), end)
 

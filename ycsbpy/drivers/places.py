@@ -1,4 +1,4 @@
-"""Finds the lines of a scenario that make a call, so that a result can name them."""
+"""Finds the source line in a scenario that made a database call, for display in the report."""
 
 from __future__ import annotations
 
@@ -13,16 +13,19 @@ if TYPE_CHECKING:
 __all__ = ["PLACED_CALLS", "note_place"]
 
 PLACED_CALLS = 50
-"""Walking the stack takes time, so only the first calls of a kind are placed."""
+"""The number of calls of each kind whose source line is recorded. The limit exists because walking the stack is
+slow."""
 
 
 def note_place(places: set[str]) -> None:
-    """Add the file and line of the user's code that is running, such as ``shop.py:12``. There is none if the call runs
-    in a task of its own, or if ycsbpy makes it, as it does a commit."""
+    """Add the calling line of the user's code, such as ``shop.py:12``, to the set.
+
+    Nothing is added if the call runs in a separate task, or if ycsbpy makes the call itself, as with a commit.
+    """
     frame: FrameType | None = sys._getframe(1)  # noqa: SLF001  documented
     while frame is not None and _package_of(frame) == "ycsbpy":
         frame = frame.f_back
-    if frame is not None and _is_in_coroutine(frame):  # other frames are those that have started the event loop
+    if frame is not None and _is_in_coroutine(frame):  # other frames belong to the event loop's caller
         places.add(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
 
 

@@ -1,9 +1,10 @@
 """Finds drivers by name, and selects the driver for a command.
 
-Drivers are entry points of the group ``ycsbpy.drivers``, and are imported when they are needed. The built-in drivers
-are also listed here, so that they work in a checkout that is not installed. Other packages cannot replace them,
-except for those of other databases (``servers/names.py``).
-``tikv`` is the name of the database, not of a driver; ``tikv.driver`` selects the driver for it.
+Drivers are entry points of the group ``ycsbpy.drivers``, and are imported on demand. The built-in drivers are also
+listed here, so that they work in a checkout that is not installed. Plugins can override the drivers in
+``server_names.py``, but not the TiKV and memory drivers.
+
+``tikv`` is a database name, not a driver name; ``tikv.driver`` selects its driver.
 """
 
 from __future__ import annotations
@@ -56,12 +57,13 @@ _BUILT_IN: Mapping[str, str] = {
     "tikv-client": "ycsbpy.databases.tikv.rust_driver:TikvClientDriver",
 }
 _BASIC = "basic"
-"""What YCSB and go-ycsb call their database for tests."""
+"""The name of the dummy database in YCSB and go-ycsb, which maps to the memory driver."""
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
-"""The drivers that ``tikv.driver=auto`` tries, the fastest first. The transactions of tikv-client always need two
-phases, and fail if another one holds a lock for long."""
+"""The drivers that ``tikv.driver=auto`` tries, fastest first. tikv-client is not tried for transactions: it always uses
+two-phase commit, and fails if another transaction holds a lock for long."""
 _DROPDATA = dataclasses.replace(PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored="")
-"""go-ycsb ignores this property on TiKV, so scripts have it there without meaning it."""
+"""The ``dropdata`` property for databases other than TiKV. go-ycsb ignores it on TiKV, so existing scripts may set it
+there without intending a drop."""
 
 
 class DriverChoice(NamedTuple):
@@ -72,11 +74,11 @@ class DriverChoice(NamedTuple):
     driver_class: type[DriverBase]
     reason: str = ""
     tikv: TikvSettings | None = None
-    """The settings, if they were read for the choice."""
+    """The TiKV settings, if they were parsed to select the driver."""
 
 
 def driver_names() -> list[str]:
-    """The possible values of the DB argument: ``tikv`` and the names of all drivers, sorted. Imports no driver."""
+    """Return the valid values of the DB argument, sorted: ``tikv`` and all driver names. No driver is imported."""
     return sorted({DATABASE_TIKV, *_BUILT_IN, *SERVER_DRIVERS, *_entry_points()})
 
 
@@ -120,12 +122,10 @@ def choose_driver(database: str, config: Config) -> DriverChoice:
 
 
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
-    """The properties that ``load_config(extra=…)`` needs in addition to ycsbpy's own. No configuration is needed for
-    this.
+    """Return the driver-specific properties of ``database``, for ``load_config(extra=…)``. No configuration is needed.
 
-    These are the properties of the driver for ``database``. For ``tikv``, they include ``tikv.driver`` itself, with the
-    names of third-party drivers as further choices; ``tikv_driver`` is the value that the user set, if any. Raises the
-    errors of ``driver_class``.
+    For ``tikv``, they include ``tikv.driver`` itself, with third-party drivers as further choices; ``tikv_driver`` is
+    the value that the user set, if any. Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
         return [*own_properties(driver_class(database)), *_misnomers(database)]
@@ -138,14 +138,14 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
 
 
 def own_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
-    """The properties that have an effect only with this driver."""
+    """Return the properties that have an effect only with this driver."""
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
     return [*declared, _DROPDATA] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
 
 
 def login_files() -> list[tuple[str, Path | str]]:
-    """The files that the clients of any server read by convention, each after its name for messages."""
+    """Return a label and path for each credentials file that database clients read by convention."""
     return [file for server in SERVERS for file in server.login_files()]
 
 
@@ -166,7 +166,7 @@ def _unknown_driver(name: str) -> UsageError:
     if hint := database_hint(name):
         return UsageError(f'unknown database "{name}"{hint}')
     is_connection_string = "=" in name and " " in name
-    if ":" in name or "@" in name or is_connection_string:  # it is not quoted, because it can have a password
+    if ":" in name or "@" in name or is_connection_string:  # not echoed: it may contain a password
         return UsageError(
             "the database is neither a name nor a URL such as postgres://USER@HOST/DATABASE; for TiKV, write --pd "
             "HOST:PORT; in --vary, put a URL with commas in double quotes"
@@ -196,7 +196,7 @@ def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
 
 
 def _entry_points() -> dict[str, list[importlib.metadata.EntryPoint]]:
-    """Third-party entry points by name. Several packages may declare the same name."""
+    """Return the third-party entry points by name. Several packages may declare the same name."""
     return _entry_points_in(tuple((folder, _changed_ns(folder)) for folder in sys.path))
 
 

@@ -29,14 +29,14 @@ configured now."""
 
 
 def field_names(config: Config) -> list[str]:
-    """The names of a record's fields, in order: ``fieldnameprefix`` and a number from 0."""
+    """Return a record's field names in order: ``fieldnameprefix`` followed by 0, 1, 2 and so on."""
     prefix = config.text("fieldnameprefix")
     return [f"{prefix}{number}" for number in range(config.integer("fieldcount"))]
 
 
 @lru_cache(maxsize=256)
 def table_prefix(table: str) -> bytes:
-    """The prefix of all keys of a table. Raises ``PropertyError`` if the name contains a colon or cannot be encoded as
+    """Return a table's key prefix. Raises ``PropertyError`` if the name contains a colon or cannot be encoded as
     UTF-8."""
     if ":" in table:
         inside, _, rest = table.partition(":")
@@ -56,7 +56,7 @@ def record_key(table: str, key: bytes) -> bytes:
 
 
 def table_range(table: str, start_key: bytes) -> tuple[bytes, bytes]:
-    """The first key of a scan (inclusive), and the end of the table (exclusive)."""
+    """Return the stored key range from ``start_key`` (inclusive) to the end of the table (exclusive)."""
     prefix = table_prefix(table)
     return prefix + start_key, prefix[:-1] + b";"  # the byte that follows the colon
 
@@ -68,8 +68,11 @@ class RowCodec:
     """
 
     def __init__(self, fields: Sequence[str], *, any_names: bool = False) -> None:
-        """With ``any_names``, a record may also have other fields. They are stored with their names, in columns that
-        go-ycsb ignores. Raises ``DriverError`` if a name occurs twice."""
+        """Create a codec for ``fields``. Raises ``DriverError`` if a name occurs twice.
+
+        With ``any_names``, a record may also have other fields. They are stored with their names, in columns that
+        go-ycsb ignores.
+        """
         self._any_names = any_names
         self._names = list(fields)
         self._columns = {name: column for column, name in enumerate(fields)}

@@ -1,4 +1,4 @@
-"""What ycsbpy must know about a database server before it imports the server's driver."""
+"""Registry entries, which describe a supported database without importing its driver."""
 
 from __future__ import annotations
 
@@ -19,48 +19,50 @@ __all__ = ["ServerEntry", "UrlForm", "install_command"]
 
 @dataclass(frozen=True, kw_only=True)
 class UrlForm:
-    """The URLs that can replace a server's name."""
+    """The connection URL syntax that a database accepts in place of its name."""
 
     schemes: tuple[str, ...]
     example: str
     read: Callable[[DatabaseUrl], dict[str, str]]
     """Returns the properties that a URL sets, without their prefix. Raises ``UsageError``."""
     defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """For a scheme, the properties that have other defaults with it."""
+    """Default property values that apply only with a particular URL scheme."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ServerEntry:
-    """A server, as its folder declares it. Each command imports these declarations, so they import no library."""
+    """The registry entry of a database. Every command imports these entries, so they must not import client
+    libraries."""
 
     name: str
-    """The name in go-ycsb, which is also the prefix of the server's properties."""
+    """The database's name in go-ycsb, which is also the prefix of its properties."""
     aliases: tuple[str, ...] = ()
     title: str
     driver: str
-    """As ``module:class``."""
+    """The driver's import path, as ``module:class``."""
     libraries: tuple[str, ...] = ()
-    """The packages without which its driver cannot be imported. Each is imported under the same name."""
+    """The packages required to import the driver. Each package name is also its import name."""
     extra: tuple[str, ...] = ()
-    """All packages of its extra, as ``pyproject.toml`` has them: ``asyncpg>=0.32``."""
+    """The requirements of the driver's pip extra, as in ``pyproject.toml``, such as ``asyncpg>=0.32``."""
     url: UrlForm | None = None
     other_names: tuple[str, ...] = ()
-    """What other tools call this server, and servers with the same protocol. These names only get a hint."""
+    """Names that other tools use for this or a compatible database. They are rejected with a hint."""
     other_schemes: Mapping[str, str] = field(default_factory=dict)
-    """Schemes of URLs that we do not read, each with what to write instead."""
+    """Unsupported URL schemes, each with a hint on what to use instead."""
     other_properties: Mapping[str, str] = field(default_factory=dict)
     """Properties that only other tools have, in lower case and without the prefix, each with what to write instead."""
     login_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
-    """Lists the files that the server's clients read by convention, each after its name for messages. No output of a
-    job may replace them."""
+    """Returns a label and path for each credentials file that the database's clients read by convention. A job's output
+    must not overwrite these files."""
 
     def install_hint(self) -> str:
-        """How to install the whole extra. With only the missing package, the next one would be missing later."""
+        """Return a hint for installing the whole pip extra, so that the user does not hit one missing package after
+        another."""
         return f"install with: {install_command(*self.extra)}"
 
 
 def install_command(*packages: str) -> str:
-    """The command that installs packages for the Python that is running."""
+    """Return the shell command that installs packages into the running Python environment."""
     python = shlex.quote(sys.executable)
     has_pip = PathFinder.find_spec("pip")  # with importlib.util.find_spec, an imported setuptools would warn
     install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"

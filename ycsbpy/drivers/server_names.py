@@ -1,4 +1,4 @@
-"""Registers the database servers. This imports neither their drivers nor the libraries that those need."""
+"""The list of built-in databases other than TiKV. This module imports neither drivers nor client libraries."""
 
 from __future__ import annotations
 
@@ -21,16 +21,17 @@ _ENTRIES = (
 )
 SERVERS: tuple[ServerEntry, ...] = tuple(map(resolve_name, _ENTRIES))
 SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
-"""By go-ycsb's names. A plugin of the same name comes first, because it may be older than our driver."""
+"""The database entries by go-ycsb name and alias. A plugin with the same name takes precedence, because it may predate
+the built-in driver."""
 
 
 def aliases() -> list[str]:
-    """The names whose driver has an earlier name."""
+    """Return the aliases of all built-in databases."""
     return [alias for server in SERVERS for alias in server.aliases]
 
 
 def missing_library(name: str) -> str:
-    """The line for the user if the driver of that name lacks a library; otherwise an empty string."""
+    """Return an error message if the named driver's client library is not installed, otherwise an empty string."""
     missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
     if not missing:
         return ""
@@ -38,7 +39,8 @@ def missing_library(name: str) -> str:
 
 
 def incomplete_extra(name: str) -> str:
-    """The line for the user if any package of that driver's extra is missing or too old; otherwise an empty string."""
+    """Return an error message if a package in the named driver's pip extra is missing or too old, otherwise an empty
+    string."""
     server = SERVER_DRIVERS[name]
     lacking = [requirement for requirement in server.extra if not _is_installed(requirement)]
     if not lacking:

@@ -1,7 +1,8 @@
-"""What a database server offers to scenarios. Each operation has a session, which may keep a connection for it.
+"""The session interface between scenarios and database servers. Each operation gets a session, which may pin a
+connection.
 
-``Driver.access`` of such a database returns a ``Sessions``. A database overrides the calls that it has; the others say
-what to write instead.
+For these databases, ``Driver.access`` returns a ``Sessions``. A database overrides the calls that it supports; the
+others raise an error that suggests an alternative.
 """
 
 from __future__ import annotations
@@ -43,14 +44,17 @@ Example = tuple[str, tuple[object, ...]]
 CANNOT_WRITE = "a check cannot write, and neither can a function of before_run without writes=True"
 NO_KEYS_BESIDE_TABLES = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
 MOST_RESULT_BYTES = 256 << 20
-"""In the answer to one call."""
+"""The maximum size of the response to one call."""
 
 _MOST_GROUPS, _MOST_STATEMENTS = 200, 25_000
 
 
 class StatementError(AccessError):
-    """A user's own statement or command has failed. With ``is_mistake``, the server has refused it for a reason that
-    the user must correct, so the result shows the line of the scenario."""
+    """A scenario's statement or command has failed.
+
+    If ``is_mistake`` is true, the cause is a script error that the user must fix, so the report shows the scenario's
+    source line.
+    """
 
     is_autocommit_conflict = False
     """Whether a statement outside of a transaction has had a conflict, so that it can be retried alone."""
@@ -59,24 +63,26 @@ class StatementError(AccessError):
         super().__init__(outcome, error, detail)
         self.is_mistake = is_mistake
         self.line: tuple[str, int] | None = None
-        """The user's file and line, if the traceback does not have them."""
+        """The scenario's file and line number, if the traceback does not include them."""
         self.may_have_written = outcome == Outcome.UNKNOWN
 
 
 class StatementTally(dict[str, Statement]):
-    """The counts of the statements of one kind of operation, by their texts. All beyond the first 200 share one.
-    For this limit, the same statement on numbered tables counts once."""
+    """Per-statement statistics for one operation kind, keyed by statement text.
+
+    Statements beyond the first 200 share one entry. For this limit, the same statement on numbered tables counts once.
+    """
 
     def __init__(self) -> None:
         super().__init__()
         self.places: dict[str, set[str]] = {}
-        """The lines of the scenario that have sent each text."""
+        """The scenario's source lines that sent each statement."""
         self._groups: set[str] = set()
 
     def counts_of(self, text: str) -> Statement:
         name = safe_data(name_of(text))
         if name not in self:
-            if OTHER_STATEMENTS not in self:  # a scenario with ever new texts must not pay for their keys
+            if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(group_key(name))
             if len(self._groups) > _MOST_GROUPS or len(self) >= _MOST_STATEMENTS:
                 name = OTHER_STATEMENTS
@@ -87,36 +93,40 @@ class StatementTally(dict[str, Statement]):
 
 
 class Session(Access):
-    """The calls of one operation. After the operation, ``check_ended`` is called unless it has failed, and then
-    ``release``. A database with SQL adds ``sql(text, values)``, and one with commands ``command(words)``."""
+    """The database session of one scenario operation.
+
+    After the operation, the runner calls ``check_ended`` unless the operation failed, and then ``release``. SQL
+    databases add an ``sql`` method, and command-based databases add ``command``.
+    """
 
     uses_keys = False
-    """Whether the operation has made a call on keys and values."""
+    """Whether the operation has used the key-value API."""
 
     def _key_calls(self) -> Access:
-        """What answers the calls on keys and values."""
+        """Return the object that implements the key-value API."""
         raise self._refuse_keys()
 
     def _refuse_keys(self) -> NotSupportedError:
-        """The error for a call on keys and values that the database does not have."""
+        """Build the error for an unsupported key-value call."""
         raise NotImplementedError
 
     @property
     def has_committed(self) -> bool:
-        """Whether one of its statements or commands may have changed something for good."""
+        """Whether a statement or command in this session may have committed a change."""
         return False
 
     def check_ended(self) -> None:
         """Raise ``UsageError`` if the operation has left something unfinished, such as a transaction."""
 
     def give_up(self) -> None:
-        """The operation no longer waits for one of its calls, which should end in the server too."""
+        """Abandon the call in flight, and try to cancel it on the server."""
 
     def release(self) -> None:
-        """Give the connection back, or close it if another operation could not use it."""
+        """Return the connection to the pool, or close it if it cannot be reused."""
 
     def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
-        """``isolation`` is what the user has named: a level of SQL, ``optimistic`` or ``pessimistic``."""
+        """Begin a transaction. ``isolation`` is the user's choice: an SQL isolation level, ``optimistic`` or
+        ``pessimistic``."""
         raise self._refuse_keys()
 
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
@@ -149,44 +159,52 @@ class Session(Access):
 
 
 class Sessions(ABC):
-    """Makes the sessions of a scenario's operations, and counts their statements."""
+    """Creates a session for each scenario operation, and counts the statements."""
 
     seconds: float
-    """The time limit of a call, and of all attempts of a transaction."""
+    """The timeout of one call, and of a transaction including its retries."""
     statements: StatementTally
     has_own_tables = False
-    """Whether the scenario has ``tables=``. Its notes then describe those, so it cannot have a table of keys too."""
+    """Whether the scenario declares ``tables=``. Its metadata then describes those tables, so it cannot also have a
+    key-value table."""
     only_counts_rows = False
-    """Whether the operations read no values of SQL results, so that each row may be an empty tuple."""
+    """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
     survives_refusals = False
-    """Whether ``begin(is_expected=…)`` returns a transaction that can go on after an expected refusal."""
+    """Whether ``begin(is_expected=…)`` returns a transaction that can continue after an expected error."""
     merges_inserts = False
-    """Whether ``begin(is_block=True)`` returns the transaction for a block of a load (``scenario/blocks.py``)."""
+    """Whether ``begin`` can return a transaction that merges the inserts of a load batch (``scenario/blocks.py``)."""
 
     @abstractmethod
     def session(self) -> Session: ...
 
     def check_transaction(self, isolation: str) -> None:  # noqa: B027  optional
-        """Raise ``NotSupportedError`` if the server has no transactions, or none of this kind. This is called before a
-        job writes anything, and ``isolation`` is that of ``Session.begin``."""
+        """Raise ``NotSupportedError`` if the server does not support transactions with this ``isolation`` (see
+        ``Session.begin``). This is called before a job writes anything."""
 
     @abstractmethod
     def counted_as(self, kind: int) -> Self:
-        """A copy with the same connections, and with ``statements`` of its own."""
+        """Return a copy that shares the connections, but has separate statement statistics."""
 
     @abstractmethod
     def unmeasured(self, *, only_reads: bool) -> Self:
-        """A copy for a schema or a check, whose calls may take days. With ``only_reads``, a call that is known to
-        write raises ``UsageError``, and reads see every acknowledged write."""
+        """Return a copy for schema hooks and checks, with a timeout of days.
+
+        With ``only_reads``, a call that is known to write raises ``UsageError``, and reads see every acknowledged
+        write.
+        """
 
     def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
-        """From now on, call a function on each new connection of the clients. No connection may be in use. Those that
-        an unequal function has set up, or none, are closed."""
+        """Set the function that initialises each new client connection.
+
+        No connection may be in use. Connections that were not initialised by an equal function are closed.
+        """
 
     async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:  # noqa: B027  only for SQL
-        """Prepare statements on each idle connection that has not done so yet, without executing them. A connection
-        stops at its first error, which the operations then get and report."""
+        """Prepare statements, without executing them, on each idle connection that has not done so yet.
+
+        A connection stops preparing at its first error. The operations later hit the same error and report it.
+        """
 
     @abstractmethod
     async def connect(self, clients: int) -> None:
-        """Make the connections of a phase before its clock starts. Raises ``ClusterError``."""
+        """Open a phase's connections before measurement starts. Raises ``ClusterError``."""

@@ -1,4 +1,4 @@
-"""The order of keys in the memory driver, and of the writes of a transaction."""
+"""A sorted key set, used by the memory driver and for a transaction's buffered writes."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class SortedKeys:
     """
 
     def __init__(self, keys: Sequence[bytes] = ()) -> None:
-        """``keys`` must be sorted and without duplicates."""
+        """Create the set from ``keys``, which must be sorted and distinct."""
         self._blocks = [list(keys[i : i + _BLOCK]) for i in range(0, len(keys), _BLOCK)]
         self._last = [block[-1] for block in self._blocks]
 
@@ -51,7 +51,7 @@ class SortedKeys:
             del self._blocks[at], self._last[at]
 
     def starting_at(self, key: bytes) -> Iterator[bytes]:
-        """The keys from ``key`` on, including it, in order."""
+        """Yield the keys greater than or equal to ``key``, in ascending order."""
         at = bisect.bisect_left(self._last, key)
         for number in range(at, len(self._blocks)):
             block = self._blocks[number]
@@ -60,7 +60,7 @@ class SortedKeys:
                 yield block[position]
 
     def before(self, key: bytes) -> Iterator[bytes]:
-        """The keys before ``key``, the last one first; all keys if it is empty."""
+        """Yield the keys less than ``key`` in descending order, or all keys if ``key`` is empty."""
         at = bisect.bisect_left(self._last, key) if key else len(self._blocks)
         for number in reversed(range(min(at + 1, len(self._blocks)))):
             block = self._blocks[number]

@@ -25,7 +25,7 @@ TRANSIENT_FROM_START = CONFLICTS | {
 
 TRANSIENT = TRANSIENT_FROM_START | {
     "no_connection", "not_sent", "unavailable",
-    # MySQL: a read-only server, and a statement's time limit. TiDB passes on many errors of TiKV as unknown_error.
+    # MySQL: a read-only server, and a statement timeout. TiDB reports many TiKV errors as unknown_error.
     "mysql_1792", "mysql_1836", "option_prevents_statement", "unknown_com_error", "mysql_1969", "unknown_error",
     "mysql_9001",  # ProxySQL has no server
     # PostgreSQL
