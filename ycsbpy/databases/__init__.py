@@ -1,4 +1,4 @@
-"""One folder for each database. Nothing here is public.
+"""The database implementations, one subpackage each. Nothing here is public.
 
-Jobs and the packages below them reach a database only by its name, through the registry in ``ycsbpy.drivers``.
+Jobs and the layers below them reach a database only by name, through the registry in ``ycsbpy.drivers``.
 """

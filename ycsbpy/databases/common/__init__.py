@@ -1,5 +1,5 @@
-"""What the drivers of all databases except TiKV share.
+"""Code shared by the drivers of all databases except TiKV.
 
-``connections`` opens and replaces connections. ``calls`` gives each call its timeout, and decides what a failure means.
-``settings`` has the properties that all of these drivers need, and ``tls`` their TLS.
+``connections`` opens and replaces connections. ``calls`` applies timeouts and classifies failures. ``settings`` has the
+common properties, and ``tls`` the TLS configuration.
 """

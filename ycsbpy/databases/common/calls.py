@@ -1,16 +1,16 @@
-"""Makes calls on a server: each within a time limit, on a connection that works, and with an outcome that is true.
+"""Runs database calls with a timeout on a working connection, and classifies their failures.
 
-=========================================================  ==========  ===========
+=========================================================  ==========  ====================
 What happened                                              A read      A write
-=========================================================  ==========  ===========
-No connection within the time limit, so nothing was sent   ``FAILED``  ``FAILED``
-The server answered with an error                          ``FAILED``  as ``refusal`` says
-The connection was lost, or no answer came in time         ``FAILED``  ``UNKNOWN``
-=========================================================  ==========  ===========
+=========================================================  ==========  ====================
+No connection before the timeout, so nothing was sent      ``FAILED``  ``FAILED``
+The server responded with an error                         ``FAILED``  depends on the error
+The connection was lost, or the response timed out         ``FAILED``  ``UNKNOWN``
+=========================================================  ==========  ====================
 
-Nothing is sent twice. While the server is away, a call tries to connect until its time is over. After an answer
-such as "read only", later calls get new connections (``renewals.py``). A call without an answer is cancelled in the
-server (``cancellations.py``).
+Nothing is sent twice. While the server is down, a call keeps trying to connect until its timeout. After an error such
+as "read only", later calls get new connections (``renewals.py``). A call without a response is cancelled on the server
+(``cancellations.py``).
 """
 
 from __future__ import annotations
@@ -35,17 +35,17 @@ C = TypeVar("C")
 T = TypeVar("T")
 
 READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
-"""What a call does, as its outcome if the answer is lost."""
+"""The outcome of a read and of a write whose response is lost."""
 
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 
 
 class _WrongServerError(ClusterError):
-    """An answer such as "read only" has proved that a call was not applied."""
+    """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
 async def take_connection(connections: Connections[C], seconds: float) -> C:
-    """Wait for a connection, and try again while the server is away. Raises ``ClusterError`` after ``seconds``."""
+    """Acquire a connection, retrying while the server is down. Raises ``ClusterError`` after ``seconds``."""
     pause, reason = _FIRST_PAUSE_S, f"no connection within {seconds:g} s"
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds):
@@ -60,13 +60,13 @@ async def take_connection(connections: Connections[C], seconds: float) -> C:
 
 
 class Calls:
-    """The calls of one driver, on one event loop.
+    """Runs one driver's calls with a timeout, on one event loop.
 
-    ``refusal`` gets what the library has raised. If that leaves the connection usable, as an answer of the server does,
-    it returns the result of a write: ``FAILED``, or ``UNKNOWN`` if the server itself does not know. Otherwise it
+    The callback ``refusal`` classifies a library exception. If the connection is still usable, as after an error
+    response, it returns the result for a write: ``FAILED``, or ``UNKNOWN`` if the server itself is unsure. Otherwise it
     returns ``None``.
 
-    All calls have the same limit, so they expire in the order in which they began. One timer for the oldest is enough.
+    All calls have the same timeout, so they expire in starting order, and one timer for the oldest call is enough.
     """
 
     def __init__(self, seconds: float, refusal: Callable[[Exception], Result | None]) -> None:
@@ -94,7 +94,7 @@ class Calls:
         except asyncio.CancelledError:
             if connection is not None:
                 connections.give_up(connection, is_lost=task not in self._begun)
-            if task in self._begun or task.uncancel():  # somebody else has cancelled it
+            if task in self._begun or task.uncancel():  # cancelled from outside, not by the timeout
                 raise
             return self._too_late(connections, if_lost, was_sent=connection is not None)
         except Exception as error:
@@ -106,7 +106,7 @@ class Calls:
                 return self._too_late(connections, if_lost, was_sent=True)
             return self._failure(connections, connection, error, if_lost)
         else:
-            if task not in self._begun:  # the answer came at the last moment
+            if task not in self._begun:  # the response came at the last moment
                 task.uncancel()
             connections.give_back(connection)
             return answer
@@ -116,10 +116,11 @@ class Calls:
     async def ask(
         self, connections: Connections[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
     ) -> T:
-        """Like ``run``, for rare calls such as those of a ``Catalog``: it tries only once to connect, and raises
-        ``ClusterError`` for a failure. ``seconds`` is another time limit. ``work`` may raise ycsbpy's own errors.
+        """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
 
-        If the wrong server has refused the work, it is tried once more on a new connection."""
+        Unlike ``run``, this tries only once to connect. ``seconds`` overrides the timeout. ``work`` may raise ycsbpy's
+        own errors. After a rejection such as "read only", the call is retried once on a new connection.
+        """
         try:
             return await self._ask_once(connections, work, arguments, seconds or self.seconds)
         except _WrongServerError:
@@ -167,7 +168,11 @@ class Calls:
             self._timer = None
 
     async def _connection(self, connections: Connections[C], task: asyncio.Task[Any]) -> C:
-        """Libraries connect with ``wait_for``, which can swallow a cancellation in Python 3.11. It is raised here."""
+        """Acquire a connection, retrying until the task is cancelled.
+
+        Libraries connect with ``wait_for``, which can swallow a cancellation in Python 3.11, so it is raised again
+        here.
+        """
         pause, cancellations = _FIRST_PAUSE_S, task.cancelling()
         while task.cancelling() == cancellations:
             try:

@@ -1,9 +1,9 @@
-"""Cancels in the server what ycsbpy has given up.
+"""Cancels abandoned calls on the server.
 
-A server does not notice that the connection of a running statement is closed. The statement would go on, hold its locks
-and its connection, and spoil this run and the next. So each call without an answer becomes a ``Leftover``. There are
-three ways to send a call, and each reports them: ``Calls``, the channels of scenarios, and ``EngineConnections``. A
-database only says how one of its leftovers is cancelled.
+A server does not notice when the connection of a running statement is closed. The statement would keep running, hold
+its locks and connection, and distort this run and the next. So each call without a response is tracked as ``Leftover``.
+All three senders report such calls: ``Calls``, the channels of scenarios, and ``EngineConnections``. Each database
+implements only a single cancel attempt.
 """
 
 from __future__ import annotations
@@ -24,50 +24,54 @@ from ycsbpy.wording import counted
 __all__ = ["Cancellations", "CannotCancelError", "Leftover", "duplicate_socket"]
 
 _AT_ONCE = 8
-"""Attempts for each server."""
+"""The maximum number of concurrent cancel attempts per server."""
 _MOST_ATTEMPTS = 20
-"""Of those that reach a server, while no leftover ends. Behind a balancer, some reach the wrong server."""
+"""The maximum number of consecutive cancel attempts that reach a server while no abandoned call ends. Behind a load
+balancer, some attempts reach the wrong server."""
 _ATTEMPT_S = 5.0
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.05, 0.5
 _HURRY_S = 0.005
 _PATIENCE_S = 3.0
-"""How long ``finish`` waits for the next leftover to end."""
+"""How long ``finish`` waits for the next abandoned call to end."""
 
 
 class CannotCancelError(Exception):
-    """No further attempt would help. The message is the reason."""
+    """The call cannot be cancelled, and retrying would not help. The message gives the reason."""
 
 
 class Leftover(ABC):
-    """A statement or a transaction that the server may still work on."""
+    """An abandoned statement or transaction that may still be running on the server."""
 
     advice: ClassVar[str]
-    """How the user finds and ends it."""
+    """Instructions for the user to find and kill the call manually."""
     place: str
-    """Its server, such as ``mysql at 127.0.0.1:3306``."""
+    """The server's label, such as ``mysql at 127.0.0.1:3306``."""
     why_running = "the server has not confirmed its end"
 
     @abstractmethod
     async def cancel(self) -> bool:
-        """Try once, and return whether it is known to have ended. This must never hit the work of others, also if the
-        address leads to another server by now. Raises ``CannotCancelError``, ``ConnectionRefusedError`` if the server
-        is gone, and any other exception if the server was not reached."""
+        """Try once to cancel the call, and return whether it is known to have ended.
+
+        This must never affect other clients, even if the address now leads to another server. Raises
+        ``CannotCancelError``, ``ConnectionRefusedError`` if the server is gone, or any other exception if the server
+        was not reached.
+        """
 
     async def wait_for_end(self) -> None:
-        """Return if its end is seen between two attempts. The next attempt cancels this."""
+        """Wait until the call is seen to end. This runs between cancel attempts, and the next attempt interrupts it."""
         await asyncio.Event().wait()
 
     def close(self) -> None:  # noqa: B027  optional
-        """Free what was kept for the attempts."""
+        """Release the resources held for cancel attempts."""
 
 
 class Cancellations:
-    """Cancels the leftovers of one driver in the background. While a server does not answer, it keeps trying."""
+    """Cancels one driver's abandoned calls in the background, retrying while a server does not respond."""
 
     def __init__(self) -> None:
         self._pending: dict[Leftover, asyncio.Task[None]] = {}
         self._pauses: dict[Leftover, asyncio.Timeout] = {}
-        """Of those that wait for their next attempt."""
+        """The backoff timer of each call that is waiting for its next cancel attempt."""
         self._ended = self._failed = 0
         self._last_failed: Leftover | None = None
         self._turns: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_AT_ONCE))
@@ -77,8 +81,10 @@ class Cancellations:
             self._pending[leftover] = asyncio.get_running_loop().create_task(self._pursue(leftover))
 
     async def finish(self) -> Problem | None:
-        """Wait as long as leftovers keep ending, and give up the rest. Return the warning about all that were not
-        cancelled since the last call."""
+        """Wait for pending cancellations while they make progress, then give up on the rest.
+
+        Return a warning about the calls that could not be cancelled since the previous ``finish``.
+        """
         try:
             while self._pending:
                 ended, _ = await asyncio.wait(
@@ -126,7 +132,8 @@ class Cancellations:
             self._note_failure(leftover)
 
     def _hurry_oldest(self) -> None:
-        """A statement in a pooler's queue can be cancelled only when its turn has come. That may be now."""
+        """Shorten the backoff of the oldest calls. A statement queued in a pooler can be cancelled only once it runs,
+        which may be now."""
         soon = asyncio.get_running_loop().time() + _HURRY_S
         for leftover in itertools.islice(self._pending, _AT_ONCE):
             pause = self._pauses.pop(leftover, None)
@@ -137,7 +144,7 @@ class Cancellations:
         attempts, seconds = 0, _FIRST_PAUSE_S
         while attempts < _MOST_ATTEMPTS:
             ended_before = self._ended
-            # With equal pauses, a balancer that takes turns would give each leftover the same wrong server again.
+            # Without jitter, a round-robin balancer would send each retry to the same wrong server.
             pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
             if await self._cancel_when_reached(leftover) or await self._ends_within(leftover, pause_s):
                 return True
@@ -157,7 +164,10 @@ class Cancellations:
         return True
 
     async def _cancel_when_reached(self, leftover: Leftover) -> bool:
-        """An attempt that fails keeps its turn during the pause, so a server that is full or frozen gets few."""
+        """Retry until one cancel attempt reaches the server, and return whether the call has ended.
+
+        A failed attempt holds its semaphore slot during the backoff, which limits the load on a full or frozen server.
+        """
         leftover.why_running = "it does not respond"
         while leftover in self._pending:  # a library can swallow the cancellation of this task
             async with self._turns[leftover.place]:
@@ -176,7 +186,8 @@ class Cancellations:
 
 
 def duplicate_socket(fd: int) -> socket.socket | None:
-    """A socket that keeps a connection open after its owner has closed it; ``None`` if there are too many files."""
+    """Duplicate a socket, to keep its connection open after the owner closes it. Return ``None`` if file descriptors
+    run out."""
     try:
         return socket.socket(fileno=os.dup(fd))
     except OSError:

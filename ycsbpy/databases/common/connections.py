@@ -1,4 +1,4 @@
-"""The connections of a driver: a pool with one for each call, or one that all calls share. Both replace lost ones."""
+"""Connection management: a pool, or one connection shared by all calls. Both replace lost connections."""
 
 from __future__ import annotations
 
@@ -19,23 +19,24 @@ __all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
 C = TypeVar("C")
 
 _LEAST_POOL = 8
-"""The connections for calls outside of a phase, such as those of ``verify data``."""
+"""The pool size for calls outside a phase, such as those of ``verify data``."""
 
 
 def one_line(error: BaseException) -> str:
-    """The message of a library's error, without secrets."""
+    """Return an exception's message on one line, with secrets redacted."""
     return safe_text(" ".join(str(error).split())) or type(error).__name__
 
 
 class Connector(ABC, Generic[C]):
-    """Makes and ends the connections of one library to one database."""
+    """Opens and closes connections to one database through its client library."""
 
     place: str
-    """For messages, such as ``mysql at 127.0.0.1:3306``."""
+    """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float = 10.0
-    """The time limit of ``connect``."""
+    """The timeout of ``connect``."""
     renewals = Renewals()
-    """A database replaces this with an object that knows its answers such as "read only"."""
+    """Tracks reconnects after a failover. Each database sets an instance that recognises its errors such as "read
+    only"."""
 
     @abstractmethod
     async def connect(self) -> C:
@@ -46,34 +47,37 @@ class Connector(ABC, Generic[C]):
         """Close a connection at once, without waiting for the server. It may be closed already."""
 
     def cancel_call(self, connection: C) -> None:
-        """Cancel in the server a call that is left without an answer (``cancellations.py``). ``abort`` follows."""
+        """Cancel the connection's abandoned call on the server (``cancellations.py``). The caller then calls
+        ``abort``."""
 
     def retire(self, connection: C) -> None:
         """Close a shared connection as soon as the calls on it have ended."""
         self.abort(connection)
 
     def is_open(self, connection: C) -> bool:
-        """False if the server has closed the connection. A call then takes a new one, and loses nothing."""
+        """Return false if the server has closed the connection, so that a call can take a new one instead of
+        failing."""
         return True
 
     def place_of(self, connection: C) -> str:
-        """The server of this connection, for messages. ``place`` may name several."""
+        """Return the label of this connection's server. The connector's own label may list several servers."""
         return self.place
 
     def lost_server(self, connection: C) -> str:
-        """The server to name if this connection is lost. Only a library that chooses servers itself needs this."""
+        """Return the server to report if this connection is lost. Override this if the library selects servers
+        itself."""
         return self.place_of(connection)
 
     def why_not(self, error: Exception) -> str:
-        """What the user is told if ``connect`` has raised this."""
+        """Return the message for the user about an exception from ``connect``."""
         return one_line(error)
 
     async def connected(self) -> C:
-        """``connect`` within its time limit. Raises ``ClusterError``."""
+        """Call ``connect`` with a timeout. Raises ``ClusterError`` on any failure."""
         try:
             async with asyncio.timeout(self.seconds):
                 return await self.connect()
-        except NeedsPythonError as error:  # only the connections of a scenario are the engine's
+        except NeedsPythonError as error:  # only scenarios connect through the engine here
             reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
             raise ClusterError(f"cannot connect to {self.place}: {reason}") from error
         except TimeoutError:
@@ -85,14 +89,14 @@ class Connector(ABC, Generic[C]):
 
 
 class Connections(ABC, Generic[C]):
-    """Lends connections. Each one that was taken must be passed to ``give_back``, ``give_up`` or ``discard``."""
+    """A source of connections. Each acquired connection must be passed to ``give_back``, ``give_up`` or ``discard``."""
 
     def __init__(self, connector: Connector[C]) -> None:
         self.connector = connector
 
     @abstractmethod
     def take_idle(self) -> C | None:
-        """A connection, if that needs no waiting."""
+        """Return a connection if one is available immediately, otherwise ``None``."""
 
     @abstractmethod
     async def take(self) -> C:
@@ -100,7 +104,7 @@ class Connections(ABC, Generic[C]):
 
     @abstractmethod
     def give_back(self, connection: C) -> None:
-        """The call has its answer."""
+        """Release a connection for reuse after its call has completed."""
 
     @abstractmethod
     def discard(self, connection: C, *, is_lost: bool = True) -> None:
@@ -108,12 +112,13 @@ class Connections(ABC, Generic[C]):
         the report then does not count it."""
 
     def give_up(self, connection: C, *, is_lost: bool = True) -> None:
-        """Like ``discard``, for a call that the server may still work on."""
+        """Cancel the connection's call on the server, then discard the connection."""
         self.connector.cancel_call(connection)
         self.discard(connection, is_lost=is_lost)
 
     def retire(self, connection: C) -> None:
-        """The call has its answer, but the connection leads to the wrong server. Other calls keep their answers."""
+        """Close a connection that leads to the wrong server, after its call has completed. Other calls in flight on it
+        still get their responses."""
         self.discard(connection, is_lost=False)
 
     @abstractmethod
@@ -126,9 +131,10 @@ class Connections(ABC, Generic[C]):
 
 
 class Pool(Connections[C]):
-    """One connection for each call, made when it is needed. With ``size`` calls in flight, further ones queue.
+    """A connection pool that connects on demand. When ``size`` calls are in flight, further calls queue.
 
-    Idle connections are used in turn. So all get the same load at any rate, and so do the servers behind them."""
+    Idle connections are used round-robin, which spreads the load evenly over connections and servers at any rate.
+    """
 
     def __init__(self, connector: Connector[C], size: int = _LEAST_POOL) -> None:
         super().__init__(connector)
@@ -136,20 +142,23 @@ class Pool(Connections[C]):
         self._idle: deque[C] = deque()
         self._all: dict[int, C] = {}
         self._rounds_before: dict[int, int] = {}
-        """What ``Renewals`` needs to know about each connection."""
+        """The value of ``Renewals.rounds`` when each connection was opened, by connection id."""
         self._not_replaced: list[str] = []
-        """The server of each lost connection, until a new one takes its place."""
+        """The server label of each lost connection that has not been replaced yet."""
         self._connecting = 0
         self._logins = asyncio.Semaphore(max_logins())
         self._waiting: deque[asyncio.Future[C | None]] = deque()
-        """Each gets a connection, or ``None`` and a place in ``_connecting``. So no later call can overtake it."""
+        """The queue of waiting calls. Each receives a connection, or ``None`` with a slot reserved in ``_connecting``,
+        so later calls cannot overtake it."""
 
     def __len__(self) -> int:
         return len(self._all)
 
     async def fill(self, count: int) -> None:
-        """Allow ``count`` connections, and make them now, so that no operation waits for a login. Raises
-        ``ClusterError``, and then leaves the server's connections to others."""
+        """Grow the pool to ``count`` open connections, so that no operation waits for a login.
+
+        On failure, close the new connections to free them for other clients, and raise ``ClusterError``.
+        """
         size, before = self.size, len(self)
         self.size = max(size, count)
         while (missing := count - len(self) - self._connecting) > 0:
@@ -209,7 +218,7 @@ class Pool(Connections[C]):
             raise
 
     async def _connect(self) -> C:
-        """Make a connection on a place in ``_connecting``."""
+        """Open a connection, using a slot that the caller has reserved in ``_connecting``."""
         rounds_before = self.connector.renewals.rounds
         try:
             async with self._logins:
@@ -240,7 +249,8 @@ class Pool(Connections[C]):
             self._offer_place()
 
     def _log_loss(self, connection: C) -> None:
-        """Count the loss, and name a server that has no connection left. At a low rate, no call may try it again."""
+        """Log a lost connection, and report its server if no connection to it remains. At a low rate, no later call
+        might try that server."""
         log, lost_server = connection_log(), self.connector.lost_server(connection)
         log.lost(lost_server)
         self._not_replaced.append(lost_server)
@@ -267,7 +277,7 @@ class Pool(Connections[C]):
 
 
 class SharedConnection(Connections[C]):
-    """One connection for all calls at the same time. If one call discards it, the others lose it too."""
+    """A single connection shared by all concurrent calls. If one call discards it, the others lose it too."""
 
     def __init__(self, connector: Connector[C]) -> None:
         super().__init__(connector)

@@ -7,11 +7,11 @@ import socket
 __all__ = ["enable_keepalive"]
 
 _OPTIONS = {"TCP_KEEPIDLE": 60, "TCP_KEEPALIVE": 60, "TCP_KEEPINTVL": 15, "TCP_KEEPCNT": 16}
-"""Five minutes in all. ``TCP_KEEPALIVE`` is macOS's name for the idle time."""
+"""Socket options that detect a dead peer after five minutes. ``TCP_KEEPALIVE`` is macOS's name for the idle time."""
 
 
 def enable_keepalive(connection: socket.socket) -> None:
-    """The probes also keep load balancers from dropping a connection that waits for a long statement."""
+    """Enable TCP keepalive. The probes also stop load balancers from dropping a connection during a long statement."""
     if connection.family != socket.AF_UNIX:
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for name, value in _OPTIONS.items():

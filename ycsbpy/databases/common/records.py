@@ -35,7 +35,7 @@ _to_text = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
 class Fields:
-    """The configured fields. A record may also have others, which follow them."""
+    """Puts a record's fields into the configured order. Unconfigured fields come last."""
 
     def __init__(self, config: Config) -> None:
         names = field_names(config)
@@ -43,7 +43,7 @@ class Fields:
         self._positions = {name: position for position, name in enumerate(names)}
 
     def row(self, found: dict[str, bytes], wanted: Sequence[str] | None) -> Row:
-        """The fields that were found, in order; only the ``wanted`` ones unless that is ``None``."""
+        """Return the ``found`` fields in order, restricted to ``wanted`` unless that is ``None``."""
         if wanted is None and len(whole := self._blank | found) == len(found):
             return whole
         names = [name for name in (found if wanted is None else wanted) if name in found]
@@ -51,7 +51,7 @@ class Fields:
         return {name: found[name] for name in names}
 
     def result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
-        """The result of a read. ``found`` is ``None`` for a value that is no record."""
+        """Build the result of a read. ``found`` is ``None`` if the stored value is not a valid record."""
         return NO_RECORD if found is None else Result(Outcome.OK, self.row(found, wanted))
 
 
@@ -60,24 +60,24 @@ def in_base64(values: Mapping[str, bytes]) -> dict[str, str]:
 
 
 def json_obstacle(config: Config) -> str:
-    """Why the native engine cannot read and write these records as JSON; an empty string if it can."""
+    """Return why the native engine cannot handle these records as JSON, or an empty string if it can."""
     if needs_no_escapes(config.text("fieldnameprefix")):
         return ""
     return "fieldnameprefix has characters that JSON may escape"
 
 
 def needs_no_escapes(name: str) -> bool:
-    """Whether each encoder of JSON writes the name of a field as it is."""
+    """Return whether every JSON encoder writes this field name without escapes."""
     return re.fullmatch(r"[\w .:-]*", name, re.ASCII) is not None
 
 
 def to_json(values: Mapping[str, bytes]) -> bytes:
-    """An object with the values in base64."""
+    """Encode a record as a JSON object with base64 values."""
     return _to_text(in_base64(values)).encode()
 
 
 def from_json(data: bytes) -> dict[str, bytes] | None:
-    """The reverse of ``to_json``; ``None`` if the data are something else."""
+    """Decode a record written by ``to_json``. Return ``None`` if the data has another format."""
     try:
         return {name: a2b_base64(text, strict_mode=True) for name, text in json.loads(data.decode()).items()}
     except (ValueError, TypeError, AttributeError, RecursionError):
@@ -85,7 +85,7 @@ def from_json(data: bytes) -> dict[str, bytes] | None:
 
 
 def changed_json(data: bytes, values: Mapping[str, bytes]) -> bytes | None:
-    """The result of ``to_json`` with some fields changed; ``None`` if the data are no object."""
+    """Update fields in a JSON-encoded record. Return ``None`` if the data is not a JSON object."""
     try:
         return _to_text(json.loads(data.decode()) | in_base64(values)).encode()
     except (ValueError, TypeError, RecursionError):

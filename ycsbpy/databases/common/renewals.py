@@ -1,9 +1,9 @@
-"""Decides when to connect again after an answer such as "read only", on every database and on both paths.
+"""Decides when to reconnect after an error such as "read only", for both Python and the native engine.
 
-After a failover, a balancer or the DNS leads new connections to the new primary, while the old ones stay with a server
-that refuses writes. So such an answer begins a round, in which all connections to that address are made again, each
-when its calls have their answers. The refused call is not repeated. If the answers go on, the pause between two rounds
-grows, so a server that stays read-only gets few logins.
+After a failover, a load balancer or DNS sends new connections to the new primary, while old connections stay with a
+server that rejects writes. Such an error therefore starts a reconnect round: each connection to that address is
+reopened once its calls have completed. The rejected call is not retried. If the errors continue, the pause between
+rounds grows, so a server that stays read-only gets few logins.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ class _Round(NamedTuple):
 
 
 class Renewals:
-    """Counts the rounds in which the connections to a server are made again. All connections of a driver share one
-    object, so those for notes and checks follow the clients'. A ``server`` is a text such as ``redis at
-    127.0.0.1:6379``.
+    """Tracks the rounds in which all connections to a server are reopened after a suspected failover.
 
-    ``signs`` are the database's answers that show the wrong server: names of errors, or whole messages.
+    All of a driver's connections share one instance, so connections for metadata and checks reconnect with the clients.
+    A ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``signs`` are the error names or whole messages that
+    indicate a failover.
     """
 
     def __init__(self, signs: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:
         self.rounds = 0
-        """How many have begun, for all servers. Whoever makes a connection remembers this number."""
+        """The number of reconnect rounds started, over all servers. Each new connection is tagged with this number."""
         self._signs = frozenset(signs)
         self._clock = clock
         self._last: dict[str, _Round] = {}
@@ -50,13 +50,14 @@ class Renewals:
         return refusal.error in self._signs or refusal.detail in self._signs
 
     def note_sign(self, server: str, message: str) -> None:
-        """A server has given such an answer. Call this on the event loop, because it writes to the connection log."""
+        """Start a reconnect round, if one is due, after an error such as "read only". Call this on the event loop,
+        because it writes to the connection log."""
         if self.begin_round(server):
             connection_log().renewed(server, message)
 
     def begin_round(self, server: str) -> bool:
-        """Begin a round for a server. Returns false, and does nothing, if the server's last round is too recent. Any
-        thread may call this."""
+        """Start a reconnect round for a server, unless its last round is too recent. Return whether a round started.
+        Thread-safe."""
         with self._lock:
             now_s, last, pause_s = self._clock(), self._last.get(server), _FIRST_PAUSE_S
             if last is not None and now_s < last.began_s + last.pause_s:
@@ -68,6 +69,7 @@ class Renewals:
         return True
 
     def is_outdated(self, server: str, rounds_before: int) -> bool:
-        """Whether a connection must be replaced. ``rounds_before`` is what ``rounds`` was when it began to connect."""
+        """Return whether a connection predates its server's last reconnect round. ``rounds_before`` is the value of
+        ``rounds`` when it began to connect."""
         last = self._last.get(server)
         return last is not None and last.number > rounds_before

@@ -1,7 +1,7 @@
-"""Asks a server several times a second what our own sessions are doing, and adds the answers up.
+"""Samples the server-side activity of the benchmark's sessions several times a second, and aggregates the samples.
 
-The pauses are random, so that the samples do not fall into step with a target rate. Each sample stands for the time
-since the one before it. The texts that a server shows stay in memory: the result has only those of the scenario.
+The intervals are random, so that samples do not synchronise with a target rate. Each sample is weighted by the time
+since the previous one. Statement texts from the server stay in memory: the report contains only the scenario's texts.
 """
 
 from __future__ import annotations
@@ -34,24 +34,25 @@ _ANSWER_S = 3.0
 _LAST_ANSWER_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
 _FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
-"""So that a short phase has enough samples too."""
+"""The number and interval of the faster initial samples, which give a short phase enough data."""
 _CHEAP_SESSIONS = 64
-"""A sample of more sessions costs the server more, so the pauses grow with their number."""
+"""The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
 _MOST_TEXTS = 2000
 _SHOWN_CHARACTERS = 300
 _MOST_PERIODS = 240
 _VALUES = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _SIMILAR = 0.6
-"""A driver may rewrite the end of a statement. It is recognised if this share of its text is the same."""
+"""The fraction of a statement's text that must match as a prefix. A driver may rewrite the end of a statement."""
 
 
 def name_of_sessions(config: Config) -> str:
-    """The name under which a server lists our connections. All workers and shards of a run arrive at the same one."""
+    """Return the application name that identifies the benchmark's sessions on the server. It is the same in all workers
+    and shards."""
     return f"ycsbpy {config.text('table')}".encode("ascii", "replace").decode()[:63]
 
 
 class Seen(NamedTuple):
-    """So many sessions are in one activity, with one statement."""
+    """The number of sessions in a sample that share one activity and one statement."""
 
     activity: Activity
     text: str
@@ -59,8 +60,11 @@ class Seen(NamedTuple):
 
 
 class Look(NamedTuple):
-    """One sample. ``holder`` is the activity of the session for whose lock others wait, if that is known. If that
-    session is not ours, ``foreign_session`` says how to find it."""
+    """One sample of session activity.
+
+    ``holder`` is the activity of the session whose lock blocks others, if known. If that session belongs to another
+    application, ``foreign_session`` identifies it.
+    """
 
     seen: Sequence[Seen]
     holder: Activity | None = None
@@ -69,7 +73,7 @@ class Look(NamedTuple):
 
 @dataclass
 class _Period:
-    """Successive samples, with the sums of their times and of the sessions in each activity."""
+    """A time bucket of consecutive samples, with the sum of their timestamps and their session counts per activity."""
 
     samples: int = 0
     wall_s: float = 0.0
@@ -80,8 +84,11 @@ class _Period:
 
 
 class Sampler:
-    """Calls ``look`` about every ``pause_s`` seconds. Whatever that raises only costs a sample. ``close`` is called
-    at the end. ``min_pause_s`` is the shortest pause between two samples, so that a server's cache can expire."""
+    """Polls a server's session activity about every ``pause_s`` seconds.
+
+    An exception while polling only loses that sample. ``close`` is called at the end. ``min_pause_s`` is the minimum
+    interval, which lets a server-side cache expire.
+    """
 
     def __init__(
         self,
@@ -105,12 +112,12 @@ class Sampler:
         self._samples_of_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
-        with logging_to(ConnectionLog()):  # what becomes of its connection says nothing about the clients
+        with logging_to(ConnectionLog()):  # keep the sampler's connection out of the clients' log
             self._task = asyncio.create_task(self._sample())
         self._task.add_done_callback(lambda _: self._close())
 
     async def stop(self) -> None:
-        """A sample that is under way gets a moment to end, because cancelling it costs its connection."""
+        """Stop sampling. Wait briefly for a sample in progress, because cancelling it would close its connection."""
         task, self._task, self._must_stop = self._task, None, True
         if task is None:
             return
@@ -123,7 +130,7 @@ class Sampler:
 
     @property
     def gap(self) -> str:
-        """Why there are no samples; empty if there are some, or if the phase was too short for one."""
+        """The reason why all samples failed; empty if any succeeded, or if the phase was too short for one."""
         return f"what the clients waited for ({self._why_failed})" if self._failures and not self._samples else ""
 
     async def _sample(self) -> None:
@@ -156,7 +163,7 @@ class Sampler:
         return None
 
     def add(self, look: Look, seconds: float, wall_s: float) -> None:
-        """Count a sample that stands for so many seconds."""
+        """Add a sample, weighted by the ``seconds`` that it covers."""
         self._samples += 1
         self._most_sessions = max(self._most_sessions, sum(seen.sessions for seen in look.seen))
         if look.holder is not None:
@@ -176,7 +183,7 @@ class Sampler:
             period.sessions[activity.value] += sessions
 
     def _current_period(self) -> _Period:
-        """When there are too many periods, each two become one."""
+        """Return the time bucket for the next sample. At the bucket limit, adjacent buckets are merged in pairs."""
         periods = self._periods
         if periods[-1].samples >= self._samples_of_period:
             if len(periods) == _MOST_PERIODS:
@@ -220,13 +227,16 @@ class Sampler:
 
 
 def without_values(text: str) -> str:
-    """A statement with ``?`` for its numbers, texts and marks. Some servers show the values, and others the marks."""
+    """Replace a statement's literals and placeholders with ``?``. Some servers show literals, and others
+    placeholders."""
     return _VALUES.sub("?", text)
 
 
 def _statement_of(shown: str, statements: Mapping[str, str]) -> str:
-    """The statement for a text that the server has shown; empty if it is none of these. Both may have been cut.
-    ``statements`` has the form of each without its values."""
+    """Return the scenario statement that matches a text shown by the server, or an empty string.
+
+    Either text may be truncated. ``statements`` maps each statement to its form without literals.
+    """
     text = name_of(shown)
     if text in statements:
         return text

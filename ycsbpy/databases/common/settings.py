@@ -24,7 +24,7 @@ def of_go_ycsb(*properties: Property) -> tuple[Property, ...]:
 
 
 def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> Property:
-    """``PREFIX.timeout``, the seconds for ``Calls``."""
+    """Define the property ``PREFIX.timeout``, the timeout of one call."""
     return Property(
         f"{prefix}.timeout",
         Kind.DURATION,
@@ -38,12 +38,14 @@ def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> 
 
 
 def go_time_property(name: str, default: str | None, meaning: str) -> Property:
-    """A time that go-ycsb reads as nanoseconds. ``go_seconds`` reads it."""
+    """Define a duration property in which a bare number means nanoseconds, as in go-ycsb. Read it with
+    ``go_seconds``."""
     return Property(name, Kind.TEXT, default, f"{meaning} A time such as 2s, or nanoseconds as in go-ycsb.")
 
 
 def go_seconds(config: Config, name: str) -> float:
-    """The value of a ``go_time_property``. As in go-ycsb, 0 means the default. Raises ``PropertyError``."""
+    """Return the value of a ``go_time_property`` in seconds. As in go-ycsb, 0 means the default. Raises
+    ``PropertyError``."""
     text = str(config.value(name) or "0").strip()
     if text == "0":
         return parse_duration(config.properties[name].default or "0")
@@ -59,7 +61,7 @@ def go_seconds(config: Config, name: str) -> float:
 
 
 def host_and_port(config: Config, name: str, address: str, default_port: int) -> tuple[str, int]:
-    """Split an address from the property ``name``. Raises ``PropertyError``."""
+    """Split an address from the property ``name`` into host and port. Raises ``PropertyError``."""
     parts = _ADDRESS.fullmatch(address.strip())
     if parts is None or not 0 < (port := int(parts["port"] or default_port)) < 2**16:
         raise config.error(name, f'"{printable(address)}" is not an address; write HOST:PORT')

@@ -1,4 +1,4 @@
-"""TLS for libraries that take Python's ``SSLContext``, from the properties that name the files."""
+"""Builds an ``SSLContext`` for client libraries from the certificate and key properties."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ class TlsContext(ssl.SSLContext):
     """An ``SSLContext`` that remembers its files, because the native engine has an OpenSSL of its own."""
 
     files: Mapping[str, Path]
-    """By their role: ``ca``, ``cert`` and ``key``."""
+    """The paths of the TLS files, keyed by ``ca``, ``cert`` and ``key``."""
     _for_engine: Tls | None = None
 
     def for_engine(self, *, http2: bool) -> Tls:
-        """The same settings for the engine. Raises ``OSError`` and ``RuntimeError``."""
+        """Return the equivalent TLS configuration for the native engine. Raises ``OSError`` or ``RuntimeError``."""
         from ycsbpy._native.engine import Tls
 
         if self._for_engine is None:
@@ -45,7 +45,7 @@ class TlsContext(ssl.SSLContext):
 
 
 def check_of(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:
-    """How much of the server's certificate a context checks."""
+    """Return how strictly a context verifies the server's certificate."""
     if context.verify_mode == ssl.CERT_NONE:
         return "nothing"
     return "name" if context.check_hostname else "issuer"
@@ -54,9 +54,11 @@ def check_of(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:
 def tls_context(
     config: Config, *, ca: str, cert: str = "", key: str = "", check: Literal["nothing", "issuer", "name"] = "name"
 ) -> TlsContext:
-    """Create the context for the connections to a server. ``ca``, ``cert`` and ``key`` are names of properties, which
-    may be unset. Without a CA, the system's are trusted. ``check`` says how much of the server's certificate must be
-    right. Raises ``PropertyError``."""
+    """Create the TLS context for connections to a server. Raises ``PropertyError``.
+
+    ``ca``, ``cert`` and ``key`` are names of properties, which may be unset. Without a CA, the system's CAs are
+    trusted. ``check`` is the level of certificate verification.
+    """
     names = {"ca": ca, "cert": cert, "key": key}
     files = {role: Path(config.text(name)).expanduser() for role, name in names.items() if name and config.value(name)}
     if ("cert" in files) != ("key" in files):
@@ -84,7 +86,7 @@ def tls_context(
 
 
 def tls_problem(error: BaseException | None) -> str:
-    """Why a handshake has failed, if that is the cause of a library's error; otherwise an empty string."""
+    """Describe the TLS handshake failure that caused an exception. Return an empty string if TLS was not the cause."""
     while error is not None and not isinstance(error, ssl.SSLError):
         error = error.__cause__ or error.__context__
     if error is None:

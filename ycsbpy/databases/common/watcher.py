@@ -1,31 +1,31 @@
-"""Reads a database's settings and counters before and after a phase. ``ycsbpy.diagnosis`` draws the conclusions.
+"""Reads a database's settings and counters before and after a phase, for analysis by ``ycsbpy.diagnosis``.
 
-A database supplies a function that returns a ``Reading``, with those of these counters that it has:
+Each database supplies a function that returns a ``Reading`` with any of these counters:
 
 ====================================  =====================================================================
 ``uptime_s``                          the time since the server started
-``requests``, ``writes``              the requests of all clients about records, and those that write
-``syncs``, ``sync_s``                 the syncs of the log, and their time
-``most_syncs``                        instead of ``syncs``, if there is only an upper bound
-``pages``, ``misses``, ``miss_s``     the pages that were needed, those not in the cache, their time
-``untimed_misses``                    the misses again, if samples take their time for work
-``lock_waits``, ``lock_s``            the waits for locks on rows, and their time
-``conflicts``, ``deadlocks``          the writes that had to be repeated because of another one; the deadlocks
-``serialization_failures``            instead of ``deadlocks``, the transactions that lost in another way
-``evictions``                         the records that were deleted to make room
-``full_scans:T``, ``scanned_rows:T``  the full scans of a table and their rows; T is empty if it is not known
-``indexed_rows``, ``changed_rows``    the rows that were read by indexes, and those updated or deleted
-``temporary_bytes``                   what sorts and joins wrote to temporary files
-``commands:C``, ``command_s:C``       the calls of a command and their time, if the server does one at a time
-``A_s``, ``A_s:S``                    the time of all calls, or of the statement S, in the ``Activity`` A
+``requests``, ``writes``              data requests from all clients, and the writes among them
+``syncs``, ``sync_s``                 log syncs, and their time
+``most_syncs``                        replaces ``syncs`` if only an upper bound is known
+``pages``, ``misses``, ``miss_s``     page requests, cache misses, and the time of the misses
+``untimed_misses``                    ``misses`` again, if activity samples count their time as running
+``lock_waits``, ``lock_s``            row lock waits, and their time
+``conflicts``, ``deadlocks``          writes retried after a conflict; deadlocks
+``serialization_failures``            replaces ``deadlocks``: transactions aborted by other conflicts
+``evictions``                         records evicted to free memory
+``full_scans:T``, ``scanned_rows:T``  full scans of table T, and their rows; T is empty if unknown
+``indexed_rows``, ``changed_rows``    rows read through indexes; rows updated or deleted
+``temporary_bytes``                   bytes that sorts and joins wrote to temporary files
+``commands:C``, ``command_s:C``       calls of command C and their time, on a single-threaded server
+``A_s``, ``A_s:S``                    the time that all calls, or statement S, spent in ``Activity`` A
 ====================================  =====================================================================
 
-On TiDB, S is the statement's ``words_of``, or only its verb, and ``executions:S``, ``read_rows:S`` and
-``skipped_rows:S`` are known too. ``commits`` and their ``written_keys``, ``inserts`` and ``timestamps`` are only ours.
-Of the ``plan_misses:S`` in its plan cache, some were ``uncacheable:S``; a connection may need up to ``plans:S`` plans.
+On TiDB, S is the statement's ``words_of``, or only its verb, and there are also ``executions:S``, ``read_rows:S`` and
+``skipped_rows:S``. ``commits``, ``written_keys``, ``inserts`` and ``timestamps`` count only the benchmark's statements.
+``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need up to ``plans:S`` plans.
 
-A database may add counters of its own for ``Reading.confirm``. The time in the server is divided by activities, so it
-tells these: as counters such as ``running_s``, or with a ``Sampler``.
+A database may add further counters for ``Reading.confirm``. It reports server time per activity either as counters such
+as ``running_s``, or through a ``Sampler``.
 """
 
 from __future__ import annotations
@@ -55,10 +55,10 @@ if TYPE_CHECKING:
 __all__ = ["EVERYTHING", "Reading", "Sample", "ServerWatcher", "Table", "chosen", "size_text", "translated"]
 
 EVERYTHING = "the server's settings and counters"
-"""What is missing if nothing can be read."""
+"""The phrase that names the missing data when nothing can be read from the server."""
 
 Table = Mapping[str, tuple[str, float]]
-"""For each counter of a database, the one of ours to which it is added, and the factor."""
+"""Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
 
 Answer = TypeVar("Answer")
 
@@ -67,17 +67,19 @@ _HISTORY_S = 10.0
 _FEWEST_PINGS, _MOST_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
-"""Some servers tell their uptime in whole seconds."""
+"""The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _OF_COMMANDS = ("commands:", "command_s:")
 _FEWEST_SCANS = 3
 _LARGE_TABLE = 200
-"""Servers rightly scan tables with fewer rows."""
+"""The row count below which a full table scan is normal, and is not reported."""
 _ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
 
 class Sample(NamedTuple):
-    """The counters of one server. ``identity`` tells it from others that can answer at the same address.
-    ``processes`` are the ids of its background processes. After a crash, PostgreSQL replaces them but keeps its uptime.
+    """The counters of one server.
+
+    ``identity`` distinguishes servers behind the same address. ``processes`` has the ids of the background processes,
+    which reveal a PostgreSQL crash: they are replaced, but the uptime is not reset.
     """
 
     counters: Mapping[str, float]
@@ -86,25 +88,26 @@ class Sample(NamedTuple):
 
 
 class History(Protocol):
-    """What a server records that cannot simply be subtracted, such as the times of single statements. Both
-    methods may raise ``ClusterError``."""
+    """Collects server statistics that are not simple counters, such as per-statement times. Both methods may raise
+    ``ClusterError``."""
 
     async def begin(self) -> None: ...
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
-        """Add what has happened since ``begin``. The text is empty, or says why a part is missing."""
+        """Return ``counters`` extended by the statistics since ``begin``, and the reason for any missing data."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """What a database's servers report at one moment: their counters and settings.
+    """A snapshot of the counters and settings of a database's servers.
 
-    ``samples`` are by address. ``gap`` says what the server could tell, but does not, and why. The other fields are
-    those of ``Counters``; ``requests_per_record`` needs only the operations with more than one.
+    ``samples`` is keyed by address. ``gap`` describes data that could not be read, and why. The other fields match
+    ``Counters``; ``requests_per_record`` need only list operations with more than one request.
 
-    ``confirm`` is for settings that may not apply to our writes. It gets the setup of a phase and the growth of the
-    counters, and returns the setup that these prove. The ``sampler`` and the ``histories`` of the first reading follow
-    the phase; the key of a history names it in a gap."""
+    ``confirm`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and counter
+    deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``histories`` run during
+    the phase. The keys of ``histories`` are used in messages about missing data.
+    """
 
     samples: Mapping[str, Sample] = field(default_factory=dict)
     setup: Setup | None = None
@@ -117,11 +120,11 @@ class Reading:
     histories: Mapping[str, History] = field(default_factory=dict)
     is_tidb: bool = False
     silent: str = ""
-    """The address of a server whose sample is missing, if the ``gap`` is about that."""
+    """The address of a server that did not respond, if ``gap`` already reports it."""
 
 
 def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
-    """Our counters for those of a database. What is missing or no number is left out."""
+    """Convert a server's counters to ycsbpy's names and units. Missing and non-numeric values are skipped."""
     counters: dict[str, float] = {}
     for theirs, (ours, factor) in table.items():
         try:
@@ -134,12 +137,12 @@ def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
 
 
 def chosen(names: Iterable[str], values: Mapping[str, object]) -> dict[str, str]:
-    """Those of these settings that the server has, as texts."""
+    """Return the named settings as printable strings, skipping those that the server lacks."""
     return {name: printable(str(values[name]), 100) or '""' for name in names if values.get(name) is not None}
 
 
 def size_text(size: object) -> str | None:
-    """``128 MiB`` for a number of bytes; ``None`` for anything else."""
+    """Format a byte count, such as ``128 MiB``. Return ``None`` if the value is not a number."""
     try:
         number = float(str(size))
     except ValueError:
@@ -158,8 +161,10 @@ class _TimedReading(NamedTuple):
 
 
 class ServerWatcher:
-    """Reads a server before and after a phase, and adds its settings and the growth of its counters to the result. All
-    drivers of servers use it as their ``Watcher``. ``ping`` makes one round trip in which the server has no work."""
+    """Reads a server before and after a phase, and adds its settings and counter deltas to the summary.
+
+    All server drivers use this as their ``Watcher``. ``ping`` makes one no-op round trip.
+    """
 
     def __init__(
         self, read: Callable[[], Awaitable[Reading]], ping: Callable[[], Awaitable[object]] | None = None
@@ -189,7 +194,7 @@ class ServerWatcher:
     async def silent_servers(self) -> tuple[str, ...]:
         expected = self._first.reading.samples if self._first else {}
         found = (await self._read_with_times()).reading.samples if expected else {}
-        if len(found) >= len(expected):  # after a failover, other servers may have taken their places
+        if len(found) >= len(expected):  # after a failover, other servers may have replaced them
             return ()
         return tuple(address for address in expected if address not in found)
 
@@ -216,10 +221,13 @@ class ServerWatcher:
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
     async def _fastest_ping_s(self) -> float:
-        """The bare round trip; 0 if it is not known. The first ping may have to connect. On a busy machine, many
-        are needed until one has not waited for a core."""
+        """Measure the minimum round-trip time; 0 if unknown.
+
+        The first ping is ignored, because it may have to connect. On a busy machine, it takes many pings to get one
+        without scheduling delay.
+        """
         times_s: list[float] = []
-        with suppress(Exception):  # the reading tells why a server does not answer
+        with suppress(Exception):  # the reading reports why a server does not respond
             async with asyncio.timeout(_ANSWER_S):
                 while self._ping and len(times_s) < _MOST_PINGS and sum(times_s[_FEWEST_PINGS - 1 :]) < _PINGS_S:
                     asked_s = monotonic()
@@ -233,7 +241,7 @@ class ServerWatcher:
         return _TimedReading(reading or Reading(gap=f"{EVERYTHING} ({why_not})"), asked_s, monotonic(), machine_ticks())
 
     async def _answer_to(self, question: Awaitable[Answer], seconds: float) -> tuple[Answer | None, str]:
-        """The answer, or why there is none."""
+        """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
             async with asyncio.timeout(seconds + _ROUND_TRIPS_OF_READING * self._round_trip_s):
                 return await question, ""
@@ -244,8 +252,11 @@ class ServerWatcher:
 
 
 def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
-    """Leave out the tables and commands that cost nothing, and add up the tables that are not ours: our statements
-    do not name them, and they were scanned too seldom for a foreign key or a trigger of ours."""
+    """Drop the counters of negligible tables and commands, and merge those of other applications' tables.
+
+    A table counts as another application's if the benchmark's statements do not name it, and it was scanned too rarely
+    for the benchmark's foreign keys or triggers to be the cause.
+    """
     fewest_scans = max(_FEWEST_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
     kept: dict[str, float] = {}
@@ -266,7 +277,7 @@ def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dic
 
 
 def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
-    """The setup of a whole phase. What differs between the first and the last reading is unknown."""
+    """Merge the server setups from before and after a phase. Values that differ become unknown."""
     if first is None or last is None:
         return last or first
     common = last
@@ -289,7 +300,7 @@ def _has_new_processes(before: Sample, after: Sample) -> bool:
 
 
 def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: float) -> bool:
-    """Whether the server has restarted between two samples. These are ``shortest_s`` to ``longest_s`` apart."""
+    """Return whether the server restarted between two samples, given the minimum and maximum time between them."""
     uptime_s = after.counters.get("uptime_s", math.inf)
     expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
     if uptime_s <= longest_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
@@ -299,7 +310,7 @@ def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: 
 
 
 def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
-    """The growth, and which server is left out of it."""
+    """Return the counter deltas between two readings, and a message about any server that was excluded."""
     shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""

@@ -1,4 +1,4 @@
-"""A connection of the native engine during its login. Python writes and reads the messages; TLS is the engine's."""
+"""A native engine connection during login. Python exchanges the login messages, and the engine handles TLS."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ _LONGEST_MESSAGE = 1 << 20
 
 
 class Wire:
-    """The bytes of one connection, while Python logs in for the native engine. Its methods raise ``OSError``, and have
-    no time limit of their own."""
+    """The byte stream over which Python logs in for the native engine. Its methods raise ``OSError``, and have no
+    timeout."""
 
     native: engine.Wire
 
     def __init__(self) -> None:
         self.address = ""
-        """Where it is connected, or has last tried to connect."""
+        """The address of the current connection, or of the last attempt."""
         self.cancel_call: Callable[[socket.socket | None], None] = _close
-        """Cancels in the server a call that is left without an answer. It gets a duplicate of the connection's socket,
-        and closes that. The login sets it, if the database can cancel."""
+        """A callback that cancels an abandoned call on the server. It receives a duplicate of the socket, and must
+        close it. Set at login, if the database supports cancelling."""
         self._fd = -1
 
     @property
@@ -74,7 +74,8 @@ class Wire:
                 await self._wait_until_ready(to_write=True)
 
     async def receive(self, count: int) -> bytes:
-        """Exactly ``count`` bytes. No more are read, so nothing that arrives before TLS can pass for a part of it."""
+        """Read exactly ``count`` bytes. There is no read-ahead, so plaintext sent before the TLS handshake cannot pass
+        as encrypted data."""
         if not 0 <= count <= _LONGEST_MESSAGE:
             raise ConnectionError("it speaks another protocol")
         data = b""

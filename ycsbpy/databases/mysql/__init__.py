@@ -1,1 +1,1 @@
-"""MySQL and MariaDB. The driver also serves TiDB, with the help of the folder ``tidb``."""
+"""The driver for MySQL and MariaDB. It also serves TiDB, together with the ``tidb`` package."""

@@ -1,7 +1,7 @@
 """Cancels a statement on MySQL or MariaDB, with ``KILL`` on a new connection.
 
-``KILL`` takes only a number. On another server behind the same address, or after a restart, that number is somebody
-else's. So each connection asks after its login which process it has reached, and ``KILL`` goes only to that process.
+``KILL`` takes only a connection id. On another server behind the same address, or after a restart, that id belongs to
+another client. So each connection identifies its server process after login, and ``KILL`` is sent only to that process.
 """
 
 from __future__ import annotations
@@ -23,30 +23,35 @@ if TYPE_CHECKING:
 __all__ = ["LOOKS_S", "SESSION", "WHO_AM_I", "MysqlLeftover", "SessionName", "session_name"]
 
 SESSION = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
-"""A UUID ends with the address of the machine, and with a number that the server draws at its start."""
+"""An SQL expression that identifies the session and the server process. A UUID ends with the machine's address and a
+random number chosen at server start."""
 WHO_AM_I = f"SELECT {SESSION} LIMIT 1"
 
 LOOKS_S = (0.005, 0.02, 0.1)
 _PASSING = (ER.SERVER_SHUTDOWN, ER.QUERY_INTERRUPTED, 1927, 1969, 3024)
-"""The server stops, or has ended the ``KILL`` or its connection."""
+"""The error codes for which ``KILL`` is retried: the server is shutting down, or has interrupted the ``KILL`` or its
+connection."""
 _OF_LIBRARY = range(2000, 3000)
 
 
 class SessionName(NamedTuple):
-    """What tells one session from all others, on all servers."""
+    """Uniquely identifies a session across all servers."""
 
     number: int
     process: str
     port_and_host: str
     client: str = ""
-    """Only in TiDB: the address from which the server sees the connection come."""
+    """The client address as seen by the server. TiDB only."""
     nodes: frozenset[str] = frozenset()
-    """Only in TiDB: the ids of the nodes that its cluster had at the login."""
+    """The ids of the cluster's nodes at login. TiDB only."""
 
 
 def session_name(answer: str, announced: int) -> SessionName | None:
-    """Read the answer to ``WHO_AM_I``. ``announced`` is the number in the server's greeting. A proxy invents that, and
-    may lend the server's session to others later. The result is then ``None``."""
+    """Parse the result of ``WHO_AM_I``, or return ``None`` behind a proxy.
+
+    ``announced`` is the connection id from the server's greeting. A proxy makes up its own id, and may later give the
+    server session to other clients.
+    """
     own, _, in_cluster = answer.partition("\n")
     words = own.split(" ", 2)
     if len(words) < 3 or not words[0].isdecimal() or int(words[0]) % 2**32 != announced:
@@ -56,7 +61,8 @@ def session_name(answer: str, announced: int) -> SessionName | None:
 
 
 class MysqlLeftover(Leftover):
-    """``connect`` makes a new connection to the statement's address, and returns it with the name of its session."""
+    """An abandoned MySQL statement. ``connect`` opens a new connection to the same address, and returns it with its
+    session identity."""
 
     advice = "find them with SHOW PROCESSLIST, and end them with KILL"
 
@@ -85,10 +91,11 @@ class MysqlLeftover(Leftover):
         return has_ended
 
     async def end_session(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
-        """Try to end ``session`` from the new connection, whose own is ``reached``."""
+        """Try to kill ``session``, and return whether it has ended. ``reached`` identifies the session of
+        ``connection`` itself."""
         if reached.port_and_host != session.port_and_host:
             return False
-        if reached.process != session.process:  # it has restarted
+        if reached.process != session.process:  # the server has restarted
             return True
         for seconds in LOOKS_S:
             try:
@@ -102,5 +109,6 @@ class MysqlLeftover(Leftover):
 
 
 def _is_refusal(number: object) -> bool:
-    """Whether another attempt would get the same error. Proxies and hosted services have numbers of their own."""
+    """Return whether an error code from ``KILL`` is permanent. Unknown codes are, because proxies and hosted services
+    define their own."""
     return isinstance(number, int) and number > 0 and number not in _PASSING and number not in _OF_LIBRARY

@@ -1,4 +1,4 @@
-"""A connection of the Python path to MySQL, MariaDB or TiDB."""
+"""A connection to MySQL, MariaDB or TiDB through the Python client library."""
 
 from __future__ import annotations
 
@@ -19,13 +19,14 @@ __all__ = ["Library", "MysqlConnection", "query_texts", "whole_number"]
 
 
 def _transport_of(library: Connection) -> Any:
-    """The library's private transport, or ``None``. Without it, closing a connection waits for the server."""
+    """Return the library's private asyncio transport, or ``None``. It allows closing without waiting for the server."""
     return getattr(library, "_transport", None)
 
 
 class Library(Connection):
     def close(self) -> None:
-        """The library calls this if its login fails. Abort, because the event loop may end before TLS has shut down."""
+        """Abort the connection, because the event loop may end before a TLS shutdown completes. The library calls this
+        after a failed login."""
         if (transport := _transport_of(self)) is not None:
             transport.abort()
         super().close()
@@ -85,12 +86,13 @@ class MysqlConnection(SqlConnection):
 
 
 async def query_texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
-    """The rows of a query that cannot be prepared everywhere, with ``str`` for text."""
+    """Run a query without preparing it, and return its rows with bytes decoded to ``str``. Use this for queries that
+    some servers cannot prepare."""
     assert isinstance(connection, MysqlConnection)
     rows = await connection.query(sql)
     return [[cell.decode(errors="replace") if isinstance(cell, bytes) else cell for cell in row] for row in rows]
 
 
 def whole_number(value: object) -> int:
-    """The number in a cell or a variable; 0 if it has none."""
+    """Parse a column or variable value as a non-negative integer, or return 0."""
     return int(str(value)) if str(value).isdecimal() else 0

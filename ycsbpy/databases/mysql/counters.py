@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
     Query = Callable[[str], Awaitable[Sequence[Sequence[Any]]]]
-    """Returns the rows of a query; none if the server refuses it."""
+    """A function that returns a query's rows, or no rows if the server rejects the query."""
 
 __all__ = ["read_mysql", "show_values"]
 
@@ -46,7 +46,7 @@ _STATUS = (*_COUNTERS, *mysql_writes.STATUS)
 
 
 async def read_mysql(query: Query, address: str, engine: str) -> Reading:
-    """Read the server's settings and counters. ``engine`` is that of the table, and empty if it is not known."""
+    """Read the server's settings and counters. ``engine`` is the table's storage engine, or empty if unknown."""
     variables, status = (
         await show_values(query, "VARIABLES", _VARIABLES),
         await show_values(query, "GLOBAL STATUS", _STATUS),
