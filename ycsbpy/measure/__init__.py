@@ -1,1 +1,1 @@
-"""Latencies and counts: recorded natively, collected in windows, summed up, merged."""
+"""Collects latencies and operation counts into per-second windows and mergeable summaries."""

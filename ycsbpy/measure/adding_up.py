@@ -1,4 +1,4 @@
-"""Lets each field of a dataclass declare how its values of two load generators add up."""
+"""Lets each dataclass field declare how to merge its values from two load generators."""
 
 from __future__ import annotations
 
@@ -18,32 +18,32 @@ _Record = TypeVar("_Record")
 
 
 def adds_up(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
-    """A field whose sum is ``rule(ours, theirs)``. The options are those of ``dataclasses.field``."""
+    """Declare a field whose two values are merged by calling ``rule``. ``options`` go to ``dataclasses.field``."""
     return field(metadata={"rule": rule}, **options)
 
 
 def summed(**options: Any) -> Any:
-    """A field that is added with ``+``."""
+    """Declare a field that is merged with ``+``."""
     return adds_up(operator.add, **options)
 
 
 def summed_by_key() -> Any:
-    """A mapping whose values with the same key are added with ``+``."""
+    """Declare a mapping field that is merged by adding the values of equal keys."""
     return adds_up(lambda ours, theirs: added((ours, theirs)), default_factory=dict)
 
 
 def first_given(default: object) -> Any:
-    """A field that takes the first value that is not empty."""
+    """Declare a field that is merged by taking the first non-empty value."""
     return adds_up(lambda ours, theirs: ours or theirs, default=default)
 
 
 def if_both(rule: Callable[[Any, Any], Any]) -> Any:
-    """An optional field whose sum is unknown unless both values are known."""
+    """Declare an optional field that is merged by ``rule``, or becomes ``None`` if either value is ``None``."""
     return adds_up(lambda ours, theirs: None if ours is None or theirs is None else rule(ours, theirs), default=None)
 
 
 def add_fields(ours: _Record, theirs: _Record) -> _Record:
-    """Add two records by the rules of their fields. A field without a rule keeps our value."""
+    """Merge two dataclass instances by their fields' rules. A field without a rule keeps the first instance's value."""
     sums = {
         one.name: one.metadata["rule"](getattr(ours, one.name), getattr(theirs, one.name))
         for one in fields(ours)  # type: ignore[arg-type]
@@ -53,8 +53,10 @@ def add_fields(ours: _Record, theirs: _Record) -> _Record:
 
 
 def gained(now: Any, earlier: Any) -> Any:
-    """Subtract the whole numbers of an earlier state, also inside of mappings and records. Other values stay, and so
-    does a ``max_ns``. A mapping keeps no zeros."""
+    """Subtract an earlier snapshot's integer counters, recursing into mappings and dataclasses.
+
+    Other values and ``max_ns`` fields are unchanged. Zero entries are removed from mappings.
+    """
     if isinstance(now, Mapping):
         gains = {key: gained(value, earlier.get(key)) if earlier else value for key, value in now.items()}
         return {key: gain for key, gain in gains.items() if gain != 0}

@@ -1,4 +1,4 @@
-"""What the calls of a scenario's operations did: an operation can succeed although they find nothing."""
+"""Statistics of the database calls that a scenario makes. An operation can succeed even if its calls find nothing."""
 
 from __future__ import annotations
 
@@ -24,19 +24,21 @@ __all__ = [
 ]
 
 OTHER_STATEMENTS = "(all others)"
-"""The name of the statements of an operation that has too many different ones."""
+"""The catch-all name for further statements, once an operation has too many distinct ones."""
 
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS = "missing rows"
-"""The event with which a scenario counts a statement that should have found a row."""
+"""The name of the event that a scenario counts when a statement finds no row but should have."""
 _MAX_MISSING_SHARE = 0.01
 _REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
 @dataclass(frozen=True, slots=True)
 class StatementCounts:
-    """How often a statement or command was sent, how often it ``failed``, and the times until its answers.
-    ``places`` are the lines of the scenario that sent it first, such as ``shop.py:12``."""
+    """The execution count, failure count and latency of one statement or command.
+
+    ``places`` has the source locations in the scenario that first sent it, such as ``shop.py:12``.
+    """
 
     count: int = 0
     failed: int = 0
@@ -51,7 +53,7 @@ class StatementCounts:
 
 
 class _Statements(dict[str, StatementCounts]):
-    """Lets programs also look up a statement by the name that earlier releases gave it."""
+    """Statement counts that can also be looked up by the statement names of releases before 0.7.0."""
 
     def __missing__(self, name: str) -> StatementCounts:
         if name not in self:
@@ -67,19 +69,20 @@ class _Statements(dict[str, StatementCounts]):
 
 @dataclass(frozen=True, slots=True)
 class CallCounts:
-    """The sums for all operations of one name, however they ended.
+    """Totals of the database calls made by one scenario operation, over all its executions and outcomes.
 
-    ``calls`` are those of ``db``, in all attempts. A scan has found each key that it returns; if it returns none, that
-    is one absent key. The bytes are those of keys and values, and written ones count when they are acknowledged or
-    committed. ``repeated_transactions`` are the attempts after a conflict, and ``lost_swaps`` those of the ``swaps``
-    that found another value.
+    ``calls`` counts the calls on ``db``, including retries. Each key that a scan returns counts as found, and an empty
+    scan counts as one absent key. Bytes include keys and values; written bytes count once they are acknowledged or
+    committed. ``repeated_transactions`` counts retries after a conflict. ``lost_swaps`` counts the compare-and-swap
+    calls (``swaps``) that found another value.
 
-    ``own_ns`` is the time in which an operation waited for no call: the scenario's own code, or its sleep.
-    ``paused_ns`` is the time between a conflict and the next attempt. ``events`` are those of ``db.count``.
-    ``statements`` are those of ``db.sql`` and ``db.command``, by their texts; each row that they return is a key.
-    ``key_calls`` are the calls on keys, by names such as ``db.get``. ``own_in_transactions_ns`` is the part of the own
-    time that lies between the calls of a transaction. ``expected`` counts the refusals that ``expect=`` names, and
-    each ``rollback`` on purpose.
+    ``own_ns`` is the time outside database calls, in the scenario's code or asleep. ``own_in_transactions_ns`` is the
+    part of that time between the calls of a transaction. ``paused_ns`` is the backoff time between a conflict and the
+    retry.
+
+    ``events`` has the counters of ``db.count``. ``statements`` has the calls of ``db.sql`` and ``db.command`` by their
+    text; each returned row counts as a key. ``key_calls`` has the key-value calls, by names such as ``db.get``.
+    ``expected`` counts the errors that ``expect=`` names, and each deliberate ``rollback``.
     """
 
     calls: int = 0
@@ -117,31 +120,36 @@ class CallCounts:
 
 
 def reads_rows(counts: CallCounts) -> bool:
-    """Whether ``keys_found`` counts the rows of SQL or the documents of MongoDB, and ``keys_absent`` empty results.
-    These give no hit ratio. It is told from the statements, so that it holds for stored reports too."""
+    """Whether ``keys_found`` counts SQL rows or MongoDB documents, and ``keys_absent`` empty results.
+
+    Such counts give no hit ratio. This is inferred from the statements, so that it also works for stored reports.
+    """
     return not counts.key_calls and not all(map(_REDIS_COMMAND.fullmatch, counts.statements))
 
 
 def first_attempts(counts: CallCounts) -> int:
-    """The transactions without their retries. In an operation that begins none, each call is one."""
+    """Return the number of transactions, excluding retries. Without explicit transactions, each call counts as one."""
     return counts.transactions or counts.calls - counts.repeated_transactions
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
-    """The calls whose times add up. An SQL server has statements for the calls on keys too, and a statement that begins
-    a transaction may be sent together with the next one, whose time then includes it."""
+    """Return the calls whose latencies can be summed without counting any time twice.
+
+    Key-value calls take precedence, because on an SQL server they also appear as statements. Statements that begin a
+    transaction are excluded, because they may be sent and timed together with the next statement.
+    """
     named = counts.key_calls or counts.statements
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}
 
 
 def missing_share(calls: Mapping[str, CallCounts]) -> float:
-    """The share of a phase's statements that the scenario has counted as ``missing rows``."""
+    """Return the fraction of a phase's statements that the scenario counted as ``missing rows``."""
     missing = sum(counts.events.get(_MISSING_ROWS, 0) for counts in calls.values())
     return missing / max(1, missing, sum(counts.calls for counts in calls.values()))
 
 
 def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
-    """Warn if so many statements found no row that the phase has measured other work than intended."""
+    """Return a warning if so many statements found no row that the phase did not measure the intended work."""
     if (share := missing_share(calls)) <= _MAX_MISSING_SHARE:
         return None
     return make_problem(

@@ -1,4 +1,4 @@
-"""The result of ``ycsbpy capacity``: the highest rate that meets the objectives, and the latency at each rate."""
+"""The result of ``ycsbpy capacity``: the highest rate that meets the SLOs, and the latency at each rate."""
 
 from __future__ import annotations
 
@@ -16,25 +16,27 @@ __all__ = ["Capacity", "CapacityPoint", "Limit"]
 
 
 class Limit(Enum):
-    """What ended the search."""
+    """The reason why a capacity search ended."""
 
     CLUSTER = "cluster"
-    """The objectives are missed above the rate."""
+    """The database misses the SLOs at higher rates."""
     CLIENT = "client"
-    """The client cannot make a higher rate. The cluster may."""
+    """The client cannot generate a higher rate. The database may be able to sustain one."""
     TOO_STRICT = "too strict"
-    """The objectives are missed at the lowest rate too."""
+    """The SLOs are missed even at the lowest rate."""
     INTERRUPT = "interrupt"
     """The user interrupted the search."""
     MAX_RATE = "max rate"
-    """The objectives are met at the highest rate that the user allows."""
+    """The SLOs are met at the highest rate that the user allows."""
 
 
 @dataclass(frozen=True, slots=True)
 class CapacityPoint:
-    """What was measured at one rate, in operations per second. ``percentiles_ns`` has response times by rank, and
-    ``late`` is the share of operations that missed the limiting objective. ``reason`` says why the objectives
-    were missed, if the shown latency does not."""
+    """The measurements of a capacity search at one ``rate``, in operations per second.
+
+    ``percentiles_ns`` has response times by percentile, and ``late`` is the fraction of operations that missed the
+    limiting SLO. ``reason`` explains why the SLOs were missed, if the latency shown does not.
+    """
 
     rate: float
     seconds: int
@@ -46,13 +48,15 @@ class CapacityPoint:
 
 @dataclass(frozen=True, slots=True)
 class Capacity:
-    """``rate`` is the highest rate that meets the objectives, in operations per second; 0 if none does.
+    """The result of a capacity search.
 
-    It is between ``low`` and ``high`` with a probability of 95 %. ``high`` is ``None`` if no rate was too high.
-    ``held`` says whether the objectives were met when the rate was held for the last time. If ``stalls`` is not 0, this
-    number of seconds with stalls decided the result, and the interval is not to be trusted. ``objective`` is the one
-    that limits the rate. ``points`` are sorted by rate, and have the latencies of the operations of ``kind``.
-    ``client_rate`` is the rate that the client made when it was the limit.
+    ``rate`` is the highest rate that meets the SLOs, in operations per second; 0 if none does. ``low`` and ``high``
+    bound its 95 % interval; ``high`` is ``None`` if no tested rate was too high. ``held`` is whether the last sustained
+    test of the rate met the SLOs. If ``stalls`` is not 0, that many seconds with stalls decided the result, and the
+    interval is unreliable.
+
+    ``objective`` is the SLO that limits the rate. ``points`` are sorted by rate, and have the latencies of the
+    operations of ``kind``. ``client_rate`` is the rate that the client reached, if the client was the bottleneck.
     """
 
     rate: float
@@ -70,8 +74,8 @@ class Capacity:
 
     @property
     def shown_objective(self) -> Objective:
-        """The objective whose latencies are in ``points``: the one that limits the rate, or the first one for a latency
-        if it is about errors."""
+        """The SLO whose latencies are in ``points``: the limiting SLO, or the first latency SLO if errors were the
+        limit."""
         objectives = map(Objective.parse, (self.objective, *self.objectives))
         return next(objective for objective in objectives if objective.figure != "errors")
 
@@ -85,7 +89,7 @@ class Capacity:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Capacity:
-        """The reverse of ``to_json``. Raises ``TypeError``, ``KeyError`` or ``ValueError`` if the data is invalid."""
+        """Parse the output of ``to_json``. Raises ``TypeError``, ``KeyError`` or ``ValueError`` for invalid data."""
         points = tuple(
             made_of(
                 CapacityPoint,

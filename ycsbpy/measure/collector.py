@@ -1,7 +1,7 @@
-"""Collects latencies from recorders, and keeps the totals of a phase and the figures of each window.
+"""Collects latencies from recorders into the totals of a phase and its per-second windows.
 
-A recorder counts latencies. The collector empties it once per window, so operations need no lock. It adds the counts to
-the totals of the phase, and writes a small histogram of each window to a file, which limits the memory of long runs.
+The collector drains each recorder once per window, so operations need no lock. It adds the counts to the phase's
+totals, and writes a small histogram of each window to a file, which limits the memory of long runs.
 """
 
 from __future__ import annotations
@@ -78,8 +78,11 @@ class ErrorLog:
 
 
 class Collector:
-    """Empties recorders into windows and totals. ``origin_ns`` is the start of the phase; windows count from there.
-    ``inner`` records the reads and updates inside of read-modify-writes; its figures are kept separately."""
+    """Drains latency recorders into time windows and phase totals.
+
+    Window times are relative to ``origin_ns``, the start of the phase. ``inner`` records the reads and updates inside
+    read-modify-writes, which are kept separately.
+    """
 
     def __init__(
         self,
@@ -105,16 +108,16 @@ class Collector:
         self._window_start = 0
         self._last_take = 0
         self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
-        """All windows from the start to the last ``take``, without gaps; or only the first and the last ones."""
+        """All windows so far. Without ``keeps_all_windows``, only the earliest and the latest ones."""
 
     def take(
         self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
     ) -> Window:
-        """Empty the recorders, and keep what was in them as a window that ends now.
+        """Drain the recorders into a new window that ends now.
 
-        ``dropped`` are operations that were due and did not begin, as pairs of a waiting time and a number. They count
-        as response times; otherwise these would be missing when the database stalls. They are distributed over the
-        kinds of operations in proportion.
+        ``dropped`` has the operations that were due but never started, as pairs of a wait time and a count. Their waits
+        count as response times, which would otherwise be missing when the database stalls. They are distributed
+        proportionally over the kinds of operations.
         """
         fresh: Counts = {}
         for recorder in self._recorders:
@@ -140,7 +143,7 @@ class Collector:
         return window
 
     def _take_inner(self, waited: Counts) -> Counts:
-        """Empty the recorder of read-modify-writes. A dropped one counts as a waiting read and a waiting update."""
+        """Drain the read-modify-write recorder. A dropped operation counts as a waiting read and a waiting update."""
         fresh: Counts = {}
         if self._inner is None:
             return fresh
@@ -176,7 +179,7 @@ class Collector:
         return self._by_name(self._inner_totals)
 
     def problems(self) -> tuple[Problem, ...]:
-        """Return a warning if windows are missing."""
+        """Return a warning if the time series is incomplete."""
         return missing_windows(self.windows) if isinstance(self.windows, WindowLog) else ()
 
     def accounting(self) -> dict[str, Accounting]:
@@ -215,7 +218,7 @@ class Collector:
 
 
 def missing_windows(log: WindowLog) -> tuple[Problem, ...]:
-    """Return a warning if windows are missing."""
+    """Return a warning if the time series is incomplete because its temporary file could not be written."""
     if not log.problem:
         return ()
     at_s = log[-1].end_ns / NS_PER_SECOND if log else 0
@@ -237,7 +240,7 @@ def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
 
 
 def _waits_by_kind(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) -> Counts:
-    """Distribute the waiting times of dropped operations over the kinds, in proportion to their successful ones."""
+    """Distribute the wait times of dropped operations over the operation kinds, in proportion to their successes."""
     done: dict[int, int] = {}
     for counts in counted:
         for (kind, outcome, response), each in counts.items():
@@ -265,7 +268,7 @@ def _waits_by_kind(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) 
 def window_of(
     start_ns: int, end_ns: int, series: Mapping[str, Series], stores: Mapping[int, StoreWindow] | None = None
 ) -> Window:
-    """Create a window from complete histograms."""
+    """Create a time window by reducing full-resolution histograms to coarse ones."""
     coarse = {
         name: WindowSeries(part.service.coarse(), None if part.response is None else part.response.coarse())
         for name, part in series.items()

@@ -1,4 +1,4 @@
-"""Why a phase was as fast as it was: where its time went, and what limited it. ``ycsbpy.diagnosis`` finds this out."""
+"""Data types for a phase's latency breakdown and bottlenecks, which ``ycsbpy.diagnosis`` computes."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 __all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Finding", "KeyMap"]
 
 FEW_CLIENTS = "few_clients"
-"""The rule that advises more clients."""
+"""The name of the diagnosis rule that recommends more clients."""
 
 RESTART, EVICTIONS = "restart", "evictions"
-"""The rules whose findings are also problems of their phase."""
+"""The diagnosis rules whose findings are also reported as problems."""
 
 SLOW_NETWORK, UNEXPLAINED_TIME, SLOW_STORES = "slow_network", "unexplained_time", "slow_stores"
 
@@ -26,10 +26,10 @@ CALL_RULES = (
     *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
     *(SLOW_NETWORK, UNEXPLAINED_TIME),
 )
-"""The rules that find the cause in a statement, a command or a call on keys."""
+"""The diagnosis rules that blame a specific statement, command or key-value call."""
 
 SHORTEST_S = 0.95
-"""A phase must last this many seconds to show what limited it."""
+"""The minimum duration of a phase for which bottlenecks are diagnosed, in seconds."""
 
 IN_STORES = {
     "read_queue": "queue of the read pool",
@@ -46,18 +46,18 @@ IN_STORES = {
     "grpc": "waiting for a gRPC thread",
     "store_rest": "unexplained in the stores",
 }
-"""The stages inside a store, with their names for people."""
+"""The stages of a request inside a TiKV store, with their display names."""
 
 BEHIND_TIDB = {"store_reads": "waiting for reads in the stores", "store_writes": "waiting for commits in the stores"}
-"""The time in the stores as TiDB sees it, as far as the stores' own metrics have not divided it."""
+"""The parts of the latency in which TiDB waits for TiKV, where TiKV's metrics give no finer breakdown."""
 
 IN_CLIENT = ("python", "engine", "core")
-"""The parts in which an answer waits for a thread of the client."""
+"""The parts of the latency in which a response waits for a client thread."""
 
 WAITING_IN_SERVER = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
 UNDIVIDED = ("unexplained", "server")
-"""What is left on a server that tells how long it works, and on one that does not."""
+"""The names of unattributed latency: ``unexplained`` if the server reports its working time, otherwise ``server``."""
 
 PARTS = {
     "client": "waiting for a free client",
@@ -86,15 +86,17 @@ PARTS = {
     "server": "the server and unexplained",
     "calls": "waiting for its calls",
 }
-"""All parts of an operation's time."""
+"""All parts of a latency breakdown, with their display names."""
 
 _ONCE_SERVER = (*IN_CLIENT, "network", "running", *WAITING_IN_SERVER, *UNDIVIDED)
 
 
 @dataclass(frozen=True, slots=True)
 class Breakdown:
-    """Where the time of one kind of operation went, whatever its outcome. ``parts_ns`` has means by the names of
-    ``PARTS``. They add up to the mean latency."""
+    """The latency breakdown of one kind of operation, over all outcomes.
+
+    ``parts_ns`` has the mean time of each part in ``PARTS``. The parts add up to the mean latency.
+    """
 
     operation: str
     count: int
@@ -106,11 +108,12 @@ class Breakdown:
 
     @property
     def service_ns(self) -> float:
-        """The mean time from sending to the answer."""
+        """The mean service time, from sending an operation until its response arrives."""
         return self.mean_ns - self.of("client")
 
     def of(self, *parts: str) -> float:
-        """The sum of some parts. ``of("server")`` alone is all the time of the calls, as in earlier releases."""
+        """Return the sum of the named parts. For compatibility, ``of("server")`` alone is all time in database
+        calls."""
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *BEHIND_TIDB)):
             parts = (*_ONCE_SERVER, "timestamps", "retries", *IN_STORES, *BEHIND_TIDB, "tidb")
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
@@ -120,8 +123,11 @@ class Breakdown:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One cause. ``rule`` is a stable name for programs. ``explains_ns`` estimates how much of the mean latency of all
-    operations it explains; it is 0 for what limits only the rate. ``stores`` are the ids of those that it is about."""
+    """A diagnosed bottleneck, with evidence and advice.
+
+    ``rule`` is a stable name for programs. ``explains_ns`` estimates the bottleneck's contribution to the mean latency
+    of all operations; it is 0 if only the throughput is limited. ``stores`` has the ids of the affected stores.
+    """
 
     rule: str
     title: str
@@ -136,9 +142,12 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """The statement, command or kind of call on keys that a diagnosis begins with. An ``operation`` makes it
-    ``per_operation`` times at these ``places``, and it takes this ``share`` of that operation's service time. If it was
-    chosen by the server's clock, it takes the ``server_share`` of the server's time."""
+    """The statement, command or key-value call that a diagnosis singles out as taking the most time.
+
+    ``operation`` makes the call ``per_operation`` times, from the source locations in ``places``. ``share`` is the
+    call's fraction of that operation's service time. If the call was chosen by server-side timing, ``server_share`` is
+    its fraction of the server's time.
+    """
 
     operation: str
     text: str
@@ -150,11 +159,11 @@ class Subject:
 
 @dataclass(frozen=True, slots=True)
 class KeyMap:
-    """Requests over key range and time, estimated from the keys of ``samples`` requests.
+    """A heat map of requests by key range and time, estimated from ``samples`` sampled requests.
 
-    ``first_keys`` has the lowest key that was seen in each range. ``rates`` has a column for each time, which ends at
-    its entry of ``ends_s``, with the requests per second to each range. ``hot_keys`` has the most frequent keys with
-    their share of the requests, and ``hot_regions`` the ids of such Regions, of their leader stores, and their share.
+    ``first_keys`` has the lowest key seen in each range. ``rates`` has one column per period, with the requests per
+    second to each range; the periods end at ``ends_s``. ``hot_keys`` has the most frequent keys, each with its fraction
+    of the requests. ``hot_regions`` has the busiest Regions as (Region id, leader store id, fraction).
     """
 
     samples: int
@@ -167,8 +176,11 @@ class KeyMap:
 
 @dataclass(frozen=True, slots=True)
 class Diagnosis:
-    """The diagnosis of a phase that did ``rate`` operations a second. ``findings`` has at most three, the most
-    important first. ``ruled_out`` names what was not the limit, and ``gap`` what could not be measured."""
+    """The latency breakdown and bottlenecks of a phase that ran ``rate`` operations per second.
+
+    ``findings`` has at most three bottlenecks, the most important first. ``ruled_out`` names the causes that were
+    excluded, and ``gap`` describes what could not be measured.
+    """
 
     rate: float
     findings: tuple[Finding, ...] = ()
@@ -178,16 +190,16 @@ class Diagnosis:
     ruled_out: str = ""
     gap: str = ""
     is_short: bool = False
-    """Whether the phase was too short for findings."""
+    """Whether the phase was too short to diagnose bottlenecks."""
     missed: tuple[Breakdown, ...] = ()
-    """The kinds of operations that missed an objective for their latency. The findings are then about these."""
+    """The breakdowns of the operations that missed a latency SLO. If there are any, the findings concern them."""
     setup: Setup | None = None
-    """When the database acknowledges a write, and the few settings that decide figures."""
+    """The database's write durability, and its main settings that affect performance."""
     _counters: Counters | None = field(default=None, repr=False)
-    """What the servers have counted. For TiKV, the ``stores`` have this."""
+    """The growth of the servers' counters. For TiKV, see ``stores`` instead."""
     _subject: Subject | None = field(default=None, repr=False)
     _operation: str = field(default="", repr=False)
-    """The kind of operation that the first finding explains; empty if it is about all."""
+    """The kind of operation that the first finding explains; empty if the finding concerns all operations."""
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -208,7 +220,7 @@ class Diagnosis:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Diagnosis:
-        """The reverse of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
+        """Parse the output of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
         return cls(
             rate=float(data["rate"]),
             findings=tuple(map(_finding, data["findings"])),
@@ -227,17 +239,17 @@ class Diagnosis:
 
 
 def counters_of(diagnosis: Diagnosis) -> Counters | None:
-    """The part of a diagnosis that is not published."""
+    """Return a diagnosis's server counters, which are not part of the public API."""
     return diagnosis._counters  # noqa: SLF001
 
 
 def subject_in(diagnosis: Diagnosis) -> Subject | None:
-    """The call that takes the time. This is not published either."""
+    """Return the call that a diagnosis singles out as taking the most time. It is not part of the public API."""
     return diagnosis._subject  # noqa: SLF001
 
 
 def explained_operation(diagnosis: Diagnosis) -> str:
-    """The kind of operation that a diagnosis is about; empty if it is about all."""
+    """Return the kind of operation that a diagnosis explains; empty if it concerns all operations."""
     return diagnosis._subject.operation if diagnosis._subject else diagnosis._operation  # noqa: SLF001
 
 

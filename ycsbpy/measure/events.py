@@ -1,4 +1,4 @@
-"""What happened in the cluster while a phase ran."""
+"""Events in the cluster during a phase, such as splits, leader changes and lost stores."""
 
 from __future__ import annotations
 

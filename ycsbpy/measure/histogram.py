@@ -27,7 +27,7 @@ __all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
 
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
-    """An ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits) holding the same counts."""
+    """Convert the counts to an ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits)."""
     histogram = HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS)
     if not _has_our_layout(histogram):
         for index, count in _filled_counters(counts):
@@ -42,31 +42,31 @@ def to_hdr(counts: LatencyCounts) -> HdrHistogram:
 
 
 def _has_our_layout(histogram: HdrHistogram) -> bool:
-    """Whether the package's undocumented members allow copying all counters at once. Its methods are slower."""
+    """Whether ``hdrh``'s undocumented attributes allow a bulk copy of the counters, which is faster than its
+    methods."""
     counters = getattr(histogram, "counts", None)
     has_members = all(hasattr(histogram, name) for name in ("total_count", "min_value", "max_value"))
     return has_members and isinstance(counters, ctypes.Array) and ctypes.sizeof(counters) == COUNTS_LEN * 8
 
 
 def _filled_counters(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
-    """The index and the count of each. The package's iterator would visit each empty counter in Python."""
+    """Yield the index and count of each non-empty bucket. ``hdrh``'s iterator would visit the empty ones in Python."""
     counters = memoryview(bytes(memoryview(counts))).cast("Q")
     return ((index, counters[index]) for index in compress(range(COUNTS_LEN), counters))
 
 
 def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, int]:
-    """Percentile (0 to 100) → nanoseconds, as HdrHistogram defines them: the highest value equivalent to the
-    sample's."""
+    """Return the latency in nanoseconds at each percentile (0 to 100): its bucket's upper end, as in HdrHistogram."""
     return {rank: min(counts.value_at_percentile(rank), counts.max_ns) for rank in wanted}
 
 
 def encode(counts: LatencyCounts) -> str:
-    """HdrHistogram's V2 compressed encoding in base64, which the Java, Go, C and Python tools read."""
+    """Encode counts in HdrHistogram's compressed V2 format as base64, which the Java, Go, C and Python tools read."""
     return _encoded(to_hdr(counts))
 
 
 def encode_microseconds(counts: LatencyCounts) -> str:
-    """Like ``encode``, with whole microseconds, which are rounded down as in YCSB."""
+    """Encode counts as a base64 HdrHistogram of whole microseconds, rounded down as in YCSB."""
     source, histogram = to_hdr(counts), HdrHistogram(1, HIGHEST_NS // 1000, SIGNIFICANT_DIGITS)
     for index, count in _filled_counters(counts):
         middle_ns = (source.get_value_from_index(index) + source.get_value_from_index(index + 1)) // 2
@@ -82,10 +82,10 @@ def _encoded(histogram: HdrHistogram) -> str:
 def decode(
     encoded: str, *, sum_ns: int | None = None, min_ns: int | None = None, max_ns: int | None = None
 ) -> LatencyCounts:
-    """The reverse of ``encode``.
+    """Decode a base64 HdrHistogram that ``encode`` wrote.
 
-    The encoding keeps counts, not values, so sum, minimum and maximum come back only as exact as a bucket is wide; give
-    those that are known. Raises ``ValueError`` for text that is not such an encoding or has another layout.
+    The encoding has only bucket counts, so the sum, minimum and maximum are approximate unless they are passed in.
+    Raises ``ValueError`` for invalid text or a different bucket layout.
     """
     try:
         inflater = zlib.decompressobj()

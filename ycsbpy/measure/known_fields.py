@@ -1,7 +1,7 @@
-"""Converts the dataclasses of a report to JSON and back, by the types of their fields.
+"""Converts a report's dataclasses to JSON and back, guided by their field types. Field names are the JSON keys.
 
-A later version may have written the report, so unknown fields are ignored. An earlier one may have, so fields with a
-default can be missing. A class with a form of its own has the methods ``to_json`` and ``from_json``.
+Unknown fields are ignored, because a later version may have written the report. Fields with a default may be missing,
+because an earlier version may have. A class with a custom JSON format defines ``to_json`` and ``from_json``.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ __all__ = ["InvalidFieldError", "checked", "declare", "made_of", "plain", "plain
 Made = TypeVar("Made")
 
 _LARGEST = 1e24
-"""Above the sum of all latencies of any run, in nanoseconds."""
+"""The limit for numbers in a report. It exceeds the sum of all latencies of any run, in nanoseconds."""
 _WORDS = {
     bool: "true or false",
     int: "a whole number",
@@ -35,7 +35,7 @@ _declared: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
 
 
 class InvalidFieldError(ValueError):
-    """A field has a wrong value. ``place`` are the names and positions that lead to it."""
+    """A JSON field has an invalid value. ``place`` has the keys and indexes that lead to the field."""
 
     def __init__(self, reason: str, *place: object) -> None:
         super().__init__(f"{'.'.join(f'{step!s:.40}' for step in place) or 'it'} {reason}")
@@ -43,7 +43,7 @@ class InvalidFieldError(ValueError):
 
 
 def declare(*classes: type) -> None:
-    """Make types of fields known that their modules import only for type checkers."""
+    """Register field types that are imported only under ``TYPE_CHECKING``, so that annotations can be resolved."""
     _declared.update({cls.__name__: cls for cls in classes})
 
 
@@ -63,12 +63,12 @@ def plain(value: Any) -> Any:
 
 
 def plain_fields(value: Any, **ready: Any) -> dict[str, Any]:
-    """Convert the fields of a dataclass, except those that are ``ready``."""
+    """Convert a dataclass to a JSON object. Keyword arguments supply fields that are already converted."""
     return {one.name: None if one.name in ready else plain(getattr(value, one.name)) for one in fields(value)} | ready
 
 
 def made_of(cls: type[Made], data: Mapping[str, Any], /, **ready: Any) -> Made:
-    """Make an object of a dataclass. Fields that are ``ready`` are not read. Raises ``InvalidFieldError``."""
+    """Build a dataclass from a JSON object. Keyword arguments override fields. Raises ``InvalidFieldError``."""
     _expect(data, dict)
     for name, kind, is_needed in _fields_of(cls):  # type: ignore[arg-type]
         if name in data and name not in ready:
@@ -79,7 +79,7 @@ def made_of(cls: type[Made], data: Mapping[str, Any], /, **ready: Any) -> Made:
 
 
 def checked(kind: Any, value: Any, *place: object) -> Any:
-    """Convert a value of JSON to a type, or with a function. Raises ``InvalidFieldError``, which names the place."""
+    """Validate a JSON value and convert it with ``kind``, a type or function. Raises ``InvalidFieldError``."""
     try:
         return _converted(kind, value) if get_origin(kind) is None else _generic(kind, value)
     except InvalidFieldError as error:

@@ -1,4 +1,4 @@
-"""Turns the operations of a scenario's load into records. An operation is a block, and each step has its own size."""
+"""Converts between operations and records in a scenario's load, where each step has its own batch size."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["RecentRecords", "StepSize", "mean_batch", "mean_blocks", "operations
 
 
 class StepSize(NamedTuple):
-    """How many ``records`` a step has to write, and how many of them are one ``block``."""
+    """The number of records that a load step writes, and its batch size."""
 
     name: str
     records: int
@@ -25,7 +25,7 @@ class StepSize(NamedTuple):
 
 
 def records_in(steps: Sequence[StepSize], operations: int) -> int:
-    """The records in so many of the first operations of a load."""
+    """Return the number of records that the first ``operations`` operations of a load write."""
     records = 0
     for step in steps:
         records += min(step.records, operations * step.block)
@@ -34,7 +34,7 @@ def records_in(steps: Sequence[StepSize], operations: int) -> int:
 
 
 def operations_for(steps: Sequence[StepSize], records: int) -> int:
-    """The operations that have one of so many first records of a load."""
+    """Return the number of operations needed to write the first ``records`` records of a load."""
     operations = 0
     for step in steps:
         operations += min(step.operations, -(-records // step.block))
@@ -43,26 +43,29 @@ def operations_for(steps: Sequence[StepSize], records: int) -> int:
 
 
 def mean_blocks(records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
-    """The average records in a successful operation of each step. Both arguments must cover the same period."""
+    """Return each step's mean number of records per successful batch. Both arguments must cover the same period."""
     blocks = {name: part.service.total for name, part in series.items()}
     return {name: records / (blocks.get(name) or 1) for name, records in records_by_kind.items()}
 
 
 class RecentRecords:
-    """Tells how many records each window or interval has loaded. The plan cannot tell that: the last block of a step is
-    short, and a continued load leaves out the records that exist."""
+    """Counts the records loaded in each window or interval.
+
+    The planned batch size is not enough for this: a step's last batch is short, and a resumed load skips existing
+    records.
+    """
 
     def __init__(self) -> None:
         self._earlier: Mapping[str, int] = {}
 
     def take(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
-        """The records of each step since the previous call. ``records_by_kind`` counts since the load began."""
+        """Return each step's records since the previous call, given the totals since the load began."""
         earlier, self._earlier = self._earlier, records_by_kind
         return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
 
 
 def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: int) -> float:
-    """The average planned size of the successful blocks in ``series``; ``batch`` if there are none."""
+    """Return the mean planned size of the successful batches in ``series``, or ``batch`` if there are none."""
     sizes = {step.name: step.block for step in steps}
     blocks = {name: series[name].service.total for name in sizes if name in series}
     if not any(blocks.values()):

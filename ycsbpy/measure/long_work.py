@@ -20,7 +20,7 @@ _MAX_CONCURRENT_CALLS = 16
 
 @contextmanager
 def telling_time(say: Callable[[str], None], beginning: str, first_pause_s: float) -> Iterator[None]:
-    """While the block awaits something, say how long it has taken, after pauses that double."""
+    """Report the elapsed time at doubling intervals while the ``with`` block is waiting."""
     loop, began_s = asyncio.get_running_loop(), time.monotonic()
     timer: asyncio.TimerHandle
 

@@ -1,6 +1,6 @@
-"""Tells a mistake in a scenario's file from other failures, so that a command ends early and says only what is wrong.
+"""Distinguishes script errors (bugs in a scenario) from other failures, so that a command can stop early and show them.
 
-The evidence is in the figures, so the rule holds for each database, and for the sum of several workers.
+Detection uses only the error counts, so it works for every database and for merged results of several workers.
 ``scenario/steps.py`` returns a ``MistakeResult``, which is counted as an ``ErrorCount`` with ``is_mistake``.
 """
 
@@ -36,7 +36,7 @@ __all__ = [
 ]
 
 RARE_SHARE = 0.1
-"""A run is still worth finishing if the failing operations are a smaller part of it."""
+"""A run continues despite script errors if the failing operations are less than this fraction of all operations."""
 _BEFORE_STATEMENT = "; the statement: "
 _LONGEST_LINE = 300
 _MOST_NAMED = 3
@@ -44,15 +44,19 @@ _DUPLICATE_NUMBER = re.compile(r"Duplicate entry '\d+' for key")
 
 
 class MistakeResult(Result):
-    """The result of an operation whose own code has raised an exception, or has sent a call that the server finds
-    wrong. This is a subclass because programs unpack a ``Result``, so that tuple cannot grow."""
+    """The result of an operation whose scenario code raised an exception, or sent a call that the server found invalid.
+
+    This is a subclass because programs unpack a ``Result``, so that tuple cannot gain a field.
+    """
 
     __slots__ = ()
 
 
 class MistakeError(RunError):
-    """Shows the ``problems`` of mistakes as a compiler does: each place with its message, and below it the statement.
-    ``files`` are those of the job, in which the lines are looked up."""
+    """An error that shows a scenario's bugs as a compiler does: location and message, with the statement below.
+
+    Source lines are looked up in ``files``, the job's input files.
+    """
 
     def __init__(self, problems: Iterable[Problem], files: Sequence[str] = ()) -> None:
         self.problems = tuple(problems)
@@ -60,8 +64,10 @@ class MistakeError(RunError):
 
 
 def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool) -> list[str]:
-    """The operations or load steps that have never succeeded, mostly because of the scenario itself. The list is empty
-    if they are rare operations of a run."""
+    """Return the operations or load steps that have never succeeded, mostly because of script errors.
+
+    In a run, the list is empty if these operations are rare.
+    """
     own_errors: Counter[str] = Counter()
     for error in errors:
         if error.is_mistake:
@@ -72,7 +78,7 @@ def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCoun
 
 
 def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
-    """A problem for the most frequent mistake of each of these operations. Those that share a mistake share one."""
+    """Return a problem for each named operation's most frequent script error, without duplicates."""
     problems: dict[str, Problem] = {}
     for name in names:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
@@ -87,13 +93,15 @@ def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
 
 
 def mistakes_among(problems: Iterable[Problem]) -> list[Problem]:
-    """The problems that ``mistake_problems`` has made."""
+    """Return the problems that were caused by script errors."""
     return [problem for problem in problems if problem.cause == Cause.MISTAKE]
 
 
 def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:
-    """The end of a problem's text that names the statements which the server has rejected, or an empty string. The
-    line number in the list of errors is not enough, because one line can send many statements."""
+    """Return a suffix for a problem's text that lists the statements which the server rejected; empty if none.
+
+    An error's line number is not enough, because one line can send many statements.
+    """
     mistakes = [error for error in errors if error.is_mistake]
     statements = list(dict.fromkeys(text for error in mistakes for text in _failed_statements(calls, error)))
     text = "".join(f"; failed statement: {printable(each, _LONGEST_LINE)}" for each in statements[:_MOST_NAMED])
@@ -103,15 +111,17 @@ def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCo
 
 
 def _advice(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
-    """MySQL, MariaDB and TiDB generate an id for record 0, which then collides with the id of another record."""
+    """Return a hint if a load hit a duplicate numeric key.
+
+    MySQL, MariaDB and TiDB generate an id for record 0, which then collides with the id of another record.
+    """
     if is_load and any(_DUPLICATE_NUMBER.search(error.example) for error in errors):
         return "; if the key is AUTO_INCREMENT, insert draw.number + 1, because the server replaces the id 0"
     return ""
 
 
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
-    """The statements or commands that have failed at an error's line, the most frequent first; none for an exception
-    of Python."""
+    """Return the statements that failed at an error's source line, most frequent first; none for a Python exception."""
     if error.kind not in calls or error.error.startswith("raised_"):
         return []
     statements, place = calls[error.kind].statements, error.example.partition(": ")[0]
@@ -121,7 +131,7 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
 
 
 def _with_source(text: str, files: Sequence[str]) -> str:
-    """The line of the file stands for the statement, unless the statement is written elsewhere."""
+    """Format a script error with its source line, or with the failed statement if that line does not contain it."""
     message, _, statement = text.partition(_BEFORE_STATEMENT)
     file, _, line = message.partition(": ")[0].rpartition(":")
     source = ""

@@ -1,4 +1,4 @@
-"""Shows the figures of a run in a notebook: as a data frame or a plot."""
+"""Shows the metrics of a run in a notebook, as a data frame or a plot."""
 
 from __future__ import annotations
 
@@ -15,8 +15,7 @@ if TYPE_CHECKING:
 __all__ = ["frame", "plot"]
 
 html: Callable[[Any], str]
-"""Draws a ``Summary``. Its details are worded in a layer above this one, so the package sets this to
-``report.notebook.html`` when it is imported."""
+"""Renders a ``Summary`` as HTML. The renderer is in a higher layer, so ``ycsbpy/__init__.py`` sets this hook."""
 
 
 def frame(rows: Sequence[Mapping[str, object]], index: str | None) -> Any:

@@ -1,7 +1,7 @@
-"""Objectives of a run, such as ``READ.p99 < 5ms``, ``errors < 0.1%`` or ``rate >= 99%`` (of the target).
+"""Parses and evaluates SLOs, such as ``READ.p99 < 5ms``, ``errors < 0.1%`` or ``rate >= 99%`` (of the target).
 
-``Objective.parse`` reads one, ``Objective.judge`` compares a result with it, and ``Objective.late`` counts the
-operations that miss it. Latencies are response times in runs with a target, as everywhere.
+``Objective.judge`` evaluates an SLO, and ``Objective.late`` counts the operations that miss it. As everywhere,
+latencies are response times in runs with a target rate.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ class Timed(Protocol):
 
 
 class Figures(Protocol):
-    """The figures of a phase or of a part of it. A ``Summary`` has them."""
+    """The metrics against which an SLO is evaluated. ``Summary`` implements this protocol."""
 
     @property
     def series(self) -> Mapping[str, Timed]: ...
@@ -83,11 +83,11 @@ class Figures(Protocol):
 
     @property
     def target_share(self) -> float | None:
-        """The share of the target rate that was reached; ``None`` if nothing was due."""
+        """The fraction of the target rate that was reached; ``None`` if no operation was due."""
 
 
 class PartFigures(NamedTuple):
-    """The figures of a part of a phase."""
+    """The metrics of a time span within a phase, for evaluating SLOs."""
 
     series: Mapping[str, Timed]
     throughput: float
@@ -95,7 +95,7 @@ class PartFigures(NamedTuple):
 
 
 class Late(NamedTuple):
-    """How many operations missed an objective, and how many there were."""
+    """The number of operations that missed an SLO, and the total number."""
 
     late: int
     total: int
@@ -103,23 +103,23 @@ class Late(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Objective:
-    """One objective. ``str`` writes it in the form that ``parse`` reads.
+    """A service level objective (SLO). ``str`` formats it in the syntax that ``parse`` reads.
 
-    ``kind`` is the kind of operation, or ``TOTAL`` for all. ``figure`` is a percentile such as ``p99.9``, or ``max``,
-    ``mean``, ``errors`` or ``rate``. ``limit`` is in nanoseconds for latencies and in percent for errors. For the rate,
-    it is in operations per second, or in percent of the target with ``of_target``.
+    ``kind`` is the kind of operation, or ``TOTAL`` for all. ``figure`` is the metric: a percentile such as ``p99.9``,
+    or ``max``, ``mean``, ``errors`` or ``rate``. ``limit`` is in nanoseconds for latencies and in percent for errors.
+    For the rate, it is in operations per second, or in percent of the target with ``of_target``.
     """
 
     figure: str
     limit: float
     kind: str = TOTAL
     inclusive: bool = False
-    """Whether the limit itself meets the objective."""
+    """Whether a value equal to the limit meets the SLO."""
     of_target: bool = False
 
     @classmethod
     def parse(cls, text: str) -> Objective:
-        """Read an objective. Raises ``ValueError`` with a reason that shows how to write it."""
+        """Parse an SLO. Raises ``ValueError`` with a message that shows the correct syntax."""
         written = printable(text.strip(), 60)
         match = _PATTERN.fullmatch(text.strip())
         figure = match["figure"].lower() if match else ""
@@ -151,13 +151,15 @@ class Objective:
 
     @property
     def name(self) -> str:
-        """``READ.p99``, or only ``p99`` for all operations."""
+        """The metric's name: ``READ.p99``, or just ``p99`` for all operations."""
         return self.figure if self.kind == TOTAL else f"{self.kind}.{self.figure}"
 
     @property
     def allowed(self) -> float | None:
-        """The share of operations that may be late, for example 0.01 for a p99. ``None`` for the mean and the rate,
-        which cannot be evaluated from counts."""
+        """The fraction of operations that may exceed the limit, for example 0.01 for a p99.
+
+        ``None`` for the mean and the rate, which cannot be evaluated from counts.
+        """
         if self.figure == "errors":
             return self.limit / 100
         if self.figure == "max":
@@ -165,9 +167,11 @@ class Objective:
         return round(1 - float(self.figure[1:]) / 100, 12) if self.figure.startswith("p") else None
 
     def late(self, series: Mapping[str, Timed], *, with_failed: bool = True) -> Late:
-        """Count the operations that miss the objective, for example in one window. Operations that failed or whose
-        outcome is unknown count as late, except for latencies without ``with_failed``. Raises ``ValueError`` if
-        ``allowed`` is ``None``."""
+        """Count the operations that miss the SLO, for example in one window.
+
+        Failed operations and unknown outcomes count as misses; for a latency SLO, only if ``with_failed`` is set.
+        Raises ``ValueError`` if ``allowed`` is ``None``.
+        """
         if self.allowed is None:
             raise ValueError(f"{self}: cannot be evaluated from counts of operations")
         failed, done = self._failed(series)
@@ -182,7 +186,7 @@ class Objective:
         return Late(late, total)
 
     def judge(self, figures: Figures) -> Verdict:
-        """Compare the result of a phase, or of a part of it, with the objective."""
+        """Evaluate the SLO against the metrics of a phase, or of a part of it."""
         value = self._value(figures)
         if value is None:
             missing = "there was no target rate"
@@ -214,14 +218,14 @@ class Objective:
         return min(latencies.value_at_percentile(rank), latencies.max_ns)
 
     def _parts(self, series: Mapping[str, Timed]) -> Iterator[tuple[str, Timed]]:
-        """The series of the kind, with all outcomes."""
+        """Yield the series of the operations that the SLO covers, for all outcomes."""
         kind = _spelt(self.kind, (kind_of(name) for name in series))
         for name, part in series.items():
             if name != TOTAL and kind in (TOTAL, kind_of(name)):
                 yield name, part
 
     def _failed(self, series: Mapping[str, Timed]) -> tuple[int, int]:
-        """The number of failed or unknown operations, and of all that ended."""
+        """Return the number of failed or unknown operations, and the number of all completed operations."""
         counts = {name: part.service.total for name, part in self._parts(series)}
         return sum(n for name, n in counts.items() if name.endswith(("-FAILED", "-UNKNOWN"))), sum(counts.values())
 
@@ -234,7 +238,7 @@ class Objective:
         return f"{shown(self.limit / size)}{unit}"
 
     def _sentence(self, value: float, *, met: bool) -> str:
-        """``READ.p99 was 7.1 ms, 42% above the limit of 5ms``"""
+        """Format the verdict, as in ``READ.p99 was 7.1 ms, 42% above the limit of 5ms``."""
         limit = f"the limit of {self._limit_text()}"
         if self.figure == "errors":
             text = f"{self.name} were {self._percent(value)}"
@@ -255,15 +259,18 @@ class Objective:
         return f"{text}, {percent:.{0 if percent >= 10 else 1}f}% {'below' if ratio < 1 else 'above'} {limit}"
 
     def _percent(self, value: float) -> str:
-        """A value with three digits, or as many as show that it is not the limit."""
+        """Format a percentage with three digits, or with more if it would otherwise look equal to the limit."""
         texts = (f"{value:.{digits}g}" for digits in range(3, 17))
         return f"{next(text for text in texts if value == self.limit or float(text) != self.limit)}%"
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """Whether a result meets an objective. ``value`` has the unit of the objective's limit, and is ``None`` if the
-    result has no such figure; the objective is then not met. ``text`` is one line."""
+    """The result of evaluating an SLO.
+
+    ``value`` has the unit of the SLO's limit. It is ``None`` if the metric was not measured, and the SLO is then
+    missed. ``text`` is a one-line description.
+    """
 
     objective: Objective
     value: float | None
@@ -272,12 +279,12 @@ class Verdict:
 
     @property
     def problem(self) -> Problem | None:
-        """The problem that a missed objective is, which sets the exit code; ``None`` if it is met."""
+        """The problem to report for a missed SLO, which sets the exit code; ``None`` if the SLO is met."""
         return None if self.met else make_problem(Kind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
 
 
 def objectives_of(config: Config) -> tuple[Objective, ...]:
-    """Read the property ``slo``. Raises ``PropertyError``."""
+    """Parse the SLOs in the ``slo`` property. Raises ``PropertyError``."""
     objectives = []
     for text in config.items("slo"):
         try:
@@ -292,8 +299,10 @@ def objectives_of(config: Config) -> tuple[Objective, ...]:
 
 
 def for_operations(objectives: Sequence[Objective], names: Sequence[str] | None) -> tuple[Objective, ...]:
-    """Return the objectives with the spelling of these operations. Raises ``UsageError`` if one is about another
-    operation, which cannot occur. ``None`` means that any can."""
+    """Match the SLOs' operation names to the workload's, ignoring case.
+
+    Raises ``UsageError`` for an operation that is not in ``names``. With ``names=None``, any operation is accepted.
+    """
     if names is None:
         return tuple(objectives)
     spelt = tuple(replace(objective, kind=_spelt(objective.kind, (TOTAL, *names))) for objective in objectives)
@@ -305,23 +314,24 @@ def for_operations(objectives: Sequence[Objective], names: Sequence[str] | None)
 
 
 def answered(series: Mapping[str, Timed]) -> int:
-    """The number of operations that count for a rate: "not found" is an answer too."""
+    """Count the operations that count towards a rate SLO: successful ones and those that found no record."""
     return sum(part.service.total for name, part in series.items() if name == TOTAL or name.endswith("-NOT_FOUND"))
 
 
 def _spelt(kind: str, names: Iterable[str]) -> str:
-    """The one of these names that is meant, in any letter case."""
+    """Return the name that matches ``kind`` when case is ignored, or ``kind`` itself if none does."""
     alike = [name for name in names if name.upper() == kind.upper()]
     return kind if kind in alike or not alike else alike[0]
 
 
 def _latencies(part: Timed) -> Counted:
-    """The response times if there are any, and otherwise the service times."""
+    """Return the response times if there are any, and otherwise the service times."""
     return part.service if part.response is None else part.response
 
 
 def _kind(text: str | None) -> str:
-    """The name of a built-in operation or ``TOTAL`` in capitals, or a user's own name as it is."""
+    """Normalise an operation's name: built-in operations and ``TOTAL`` become upper case, custom names keep their
+    case."""
     name = (text or TOTAL).replace("-", "_")
     return name.upper() if name.upper() in (TOTAL, *KIND_NAMES) else name
 

@@ -1,4 +1,4 @@
-"""The most important figures of a run, as plain numbers, for terminals, notebooks and pages."""
+"""The key metrics of a run, prepared for display in terminals, notebooks and HTML reports."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ __all__ = ["Column", "Figure", "Glance", "columns_of", "main_figures", "over_tim
 
 @dataclass(frozen=True, slots=True)
 class Glance:
-    """The figures of one kind of operation, or of all kinds together.
+    """The key metrics of one kind of operation, or of all operations together.
 
-    ``count`` and ``rate`` are those of successful operations. Response times include dropped operations. ``failed``
-    includes unknown outcomes. ``p99_over_time_ns`` has the p99 of each window, or ``None`` for a window without
-    latencies; it is empty unless it was asked for.
+    ``count`` and ``rate`` cover successful operations. Response times include dropped operations. ``failed`` includes
+    unknown outcomes. ``p99_over_time_ns`` has the p99 of each window, or ``None`` for a window without latencies; it is
+    empty unless requested.
     """
 
     name: str
@@ -35,7 +35,8 @@ class Glance:
     not_found: int
     p99_over_time_ns: tuple[int | None, ...] = ()
     unit: str = "ops"
-    """It is ``records`` for a load in blocks. ``count`` and ``rate`` then count those, and the other figures blocks."""
+    """The unit of ``count`` and ``rate``. It is ``records`` for a batched load, whose other metrics refer to
+    batches."""
     mean_ns: int = 0
     p95_ns: int = 0
 
@@ -51,8 +52,11 @@ class Glance:
         *,
         mean_ns: float = 0.0,
     ) -> Glance:
-        """``ended`` has the number of operations in each series; those of other kinds than ``name`` are ignored.
-        ``block_sizes`` has the records in an operation of each kind."""
+        """Compute the key metrics of the operation ``name``.
+
+        ``ended`` has the operation count of each series; other operations' series are ignored. ``block_sizes`` has the
+        records per operation of each kind.
+        """
         kinds = {key: kind_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}
         sizes = block_sizes or {}
@@ -69,19 +73,21 @@ class Glance:
         return duration(ns) if self.count else "-"
 
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
-        """``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``"""
+        """Format the metrics, as in ``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``."""
         return gap.join(
             f"{one.before}{one.value:>{one.width if aligned else 0}}{one.after}" for one in main_figures(self)
         )
 
     def line(self, at_s: float) -> str:
-        """Return the figures as a line of a log, with the time since the start."""
+        """Format the metrics as a log line that begins with the elapsed time."""
         return f"{clock(at_s):>7}  {self.text('   ', aligned=True)}"
 
 
 class Figure(NamedTuple):
-    """One of the main figures: a ``value`` with the words around it, and its ``width`` in aligned lines. Its ``tone``
-    is ``bad``, ``warn``, ``plain`` or ``main``."""
+    """A formatted headline metric: a ``value`` with its prefix and suffix, and its ``width`` in aligned lines.
+
+    ``tone`` selects the style: ``bad``, ``warn``, ``plain`` or ``main``.
+    """
 
     before: str
     value: str
@@ -91,7 +97,7 @@ class Figure(NamedTuple):
 
 
 def main_figures(glance: Glance) -> list[Figure]:
-    """The figures above the table of a result, and in the lines of a log."""
+    """Format the throughput, p50, p99 and error count, which appear above the result table and in log lines."""
     figures = [
         Figure("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
         Figure("p50 ", glance.time(glance.p50_ns), width=6),
@@ -104,7 +110,7 @@ def main_figures(glance: Glance) -> list[Figure]:
 
 
 class Column(NamedTuple):
-    """A column of the table of a result. A narrow screen may leave out one that ``is_extra``."""
+    """A column of the result table. A narrow screen may omit columns that have ``is_extra`` set."""
 
     title: str
     cells: list[str]
@@ -113,7 +119,7 @@ class Column(NamedTuple):
 
 
 def columns_of(rows: Sequence[Glance]) -> list[Column]:
-    """The table of a result for terminals, pages and notebooks, without the names of its rows."""
+    """Return the metric columns of the result table, for terminals, HTML reports and notebooks."""
     columns = [
         Column(f"{rows[0].unit if rows else 'ops'}/s", [f"{row.rate:,.0f}" for row in rows]),
         Column("mean", [row.time(row.mean_ns) for row in rows]),
@@ -131,8 +137,7 @@ def columns_of(rows: Sequence[Glance]) -> list[Column]:
 
 
 def over_time(values: Sequence[int | None], width: int) -> list[int | None]:
-    """Reduce the values to at most ``width``. Each is the highest of its part of the time, so that peaks remain
-    visible."""
+    """Downsample a time series to at most ``width`` values. Each is the maximum of its span, so peaks stay visible."""
     width = min(width, len(values))
     parts = [values[at * len(values) // width : (at + 1) * len(values) // width] for at in range(width)]
     return [max((value for value in part if value is not None), default=None) for part in parts]

@@ -1,7 +1,8 @@
-"""The one record of what a phase has counted, from which ``summary_of`` makes each ``Summary``.
+"""The raw counters of a phase, from which ``summary_of`` builds every ``Summary``.
 
-The runner fills the record once a second. It travels in ``Progress``, so the journal of a killed run and the parent of
-a lost worker have the same figures as a phase that ends. Each field says how the values of two load generators add up.
+The runner updates the counters once a second and passes them on in ``Progress``. A killed run's journal and a lost
+worker's parent therefore have the same metrics as a completed phase. Each field declares how to merge the values of two
+load generators.
 """
 
 # ruff: noqa: RUF009  these calls make fields
@@ -45,8 +46,10 @@ def _common_engine(ours: str, theirs: str) -> str:
 
 
 def _within(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """The calls of a part of a phase. Their longest times are those of the whole phase, but none of the part can have
-    taken longer than its operation."""
+    """Cap each call's maximum latency at its operation's maximum in ``series``.
+
+    This corrects the counts for a part of a phase, whose call maxima still cover the whole phase.
+    """
     longest_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
     statements, key_calls = (
         {text: replace(each, max_ns=min(each.max_ns, longest_ns)) for text, each in timed.items() if each.count}
@@ -57,7 +60,7 @@ def _within(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallC
 
 @dataclass(frozen=True, slots=True)
 class PhaseCounts:
-    """What a phase has counted since it began. ``Summary`` has the same fields, and explains them."""
+    """The cumulative counters of a phase. ``Summary`` has the same fields, and documents them."""
 
     # From the plan: see ``PhasePlan.summary``.
     phase: str = first_given("")
@@ -84,7 +87,7 @@ class PhaseCounts:
     why_python: str = first_given("")
     sql_scenario: str = first_given("")
     tpmc_operation: str = first_given("")
-    # Too large for ``Progress``. A ``WindowSink`` gets each second of them.
+    # Too large for ``Progress``. A ``WindowSink`` receives them once a second.
     series: Mapping[str, Series] = summed_by_key()
     inner: Mapping[str, Series] = summed_by_key()
     windows: Sequence[Window] = adds_up(merged_windows, default=())
@@ -98,12 +101,14 @@ class PhaseCounts:
     problems: tuple[Problem, ...] = adds_up(lambda ours, theirs: worst_first((*ours, *theirs)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
-        """The counts of two load generators that ran at the same time."""
+        """Merge the counts of two load generators that ran at the same time."""
         return add_fields(self, other)
 
     def since(self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]) -> PhaseCounts:
-        """The part of the phase after the ``earlier`` counts of its ``Progress``. Histograms cannot be subtracted, so
-        ``series`` and ``inner`` are those of that part."""
+        """Return the counts since an ``earlier`` snapshot of the same phase.
+
+        Histograms cannot be subtracted, so the caller supplies ``series`` and ``inner`` for that period.
+        """
         start_ns = earlier.elapsed_ns
         part: PhaseCounts = gained(self, earlier)
         errors = merge_errors(self.errors, (replace(error, count=-error.count) for error in earlier.errors))
@@ -124,9 +129,9 @@ class PhaseCounts:
         )
 
     def cut_off(self, *, planned: int | None, due: int) -> PhaseCounts:
-        """The counts of a phase that could not end by itself. Its operations in flight are of unknown outcome.
+        """Return the final counts of an aborted phase. Operations in flight get an unknown outcome.
 
-        Of the ``planned`` operations (``None`` for no limit), ``due`` were due.
+        ``planned`` is the total number of operations (``None`` for no limit), of which ``due`` should have started.
         """
         ended = self.accounting
         begun = max(self.begun, ended.done)

@@ -1,4 +1,4 @@
-"""Problems of a run: why it failed, or why its figures may be misleading. Reports show them before the figures.
+"""Problems of a run: why it failed, or why its metrics may be misleading. Reports show them before the metrics.
 
 They determine the headline of the text, ``problems`` and ``warnings`` in the JSON document, and the exit code.
 """
@@ -20,14 +20,14 @@ __all__ = ["FEW_CLIENTS_AT_TIMES", "PYTHON_DELAYS", "TARGET_MISSED", "TOO_FEW_CL
 
 
 class Kind(StrEnum):
-    """All kinds of problems and warnings. Code decides by these, and never by a title or a text.
+    """All kinds of problems and warnings. Code must branch on the kind, never on a title or a message.
 
-    A row has the value, which reports store and which must never change, and the meaning. The title of the problems is
-    the value in words, unless the row has a title as its third part.
+    Each member is defined as (value, meaning) or (value, meaning, title). Reports store the value, so it must never
+    change. The title defaults to the value, capitalised and with spaces.
     """
 
     heading: str
-    """The title of the problems."""
+    """The title shown for problems of this kind."""
     meaning: str
 
     def __new__(cls, value: str, meaning: str, heading: str = "") -> Self:
@@ -35,7 +35,7 @@ class Kind(StrEnum):
         kind._value_, kind.meaning, kind.heading = value, meaning, heading or value.replace("_", " ").capitalize()
         return kind
 
-    # found in the figures of a phase
+    # found in the metrics of a phase
     WRONG_DATA = "wrong_data", "A record does not have the value that was written."
     INTERRUPTED = "interrupted", "The command received Ctrl-C or SIGTERM."
     GAVE_UP = "gave_up", "No operation succeeded for the time of --give-up-after."
@@ -107,7 +107,7 @@ class Kind(StrEnum):
     TRACE_DAMAGED = "trace_damaged", "The trace has a line that cannot be read."
     TRACE_REPEATED = "trace_repeated", "The part of the trace that was read had too few operations."
     POPULAR_KEYS = "popular_keys", "Requests waited for earlier ones on the same key."
-    # searches for the capacity
+    # capacity searches
     THIS_CLIENT_IS_THE_LIMIT = "this_client_is_the_limit", "The client cannot generate a higher rate."
     NOT_HELD = "not_held", "The last target rate that was tested at length missed the SLOs."
     RARE_STALLS = "rare_stalls", "A few seconds with stalls decided the result."
@@ -134,8 +134,10 @@ class Kind(StrEnum):
 
 
 class Cause(StrEnum):
-    """Why a phase has missed its target, or that its operations have failed for a ``MISTAKE`` in the scenario. Reports
-    store these values."""
+    """The cause of a missed target rate, or ``MISTAKE`` for operations that failed with a script error.
+
+    Reports store these values.
+    """
 
     LOAD_GENERATOR = auto()
     NO_ANSWERS = auto()
@@ -151,16 +153,16 @@ class Cause(StrEnum):
 
 
 EVENT_KINDS = {RESTART: Kind.SERVER_RESTARTED, EVICTIONS: Kind.KEYS_EVICTED}
-"""The rules of the diagnosis whose findings are problems too."""
+"""Maps the diagnosis rules whose findings are also reported as problems to their problem kind."""
 
-# Released names for titles.
+# Titles that earlier releases exported as constants.
 TARGET_MISSED = Kind.TARGET_MISSED.heading
 TOO_FEW_CLIENTS = Kind.TOO_FEW_CLIENTS.heading
 FEW_CLIENTS_AT_TIMES = Kind.FEW_CLIENTS.heading
 PYTHON_DELAYS = Kind.DELAYED_BY_PYTHON.heading
 
 BUSY_MACHINE = Kind.BUSY_MACHINE.heading
-"""The title of the finding that the machine of the client and the servers has no core left."""
+"""The title of the finding that the machine shared by client and servers has no idle CPU core."""
 
 _ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
 """The errors that a run can end with, the worst first."""
@@ -168,13 +170,14 @@ _ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMis
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One problem. ``title`` has two or three words. ``text`` is one line with the likely reason and what to do.
+    """An error or warning about a run, shown at the top of its result.
 
-    ``exit_code`` is the exit code that the problem causes; 0 means that it is only a warning.
+    ``title`` has two or three words. ``text`` is one line with the likely reason and what to do. ``exit_code`` is the
+    exit code that the problem causes; 0 means that it is only a warning.
 
-    A program should decide by ``kind``, such as ``target_missed``, because titles and texts can be reworded. A missed
-    target also has a ``cause``, such as ``few_clients``, and failed operations have the cause ``mistake`` if the
-    scenario's file is wrong. Without a ``kind``, the title is turned into one.
+    Programs should test ``kind``, such as ``target_missed``, because titles and texts can be reworded. A missed target
+    also has a ``cause``, such as ``few_clients``. Failed operations have the cause ``mistake`` if the scenario has a
+    bug. By default, ``kind`` is derived from the title.
     """
 
     title: str
@@ -200,7 +203,7 @@ class Problem:
 
 
 def make_problem(kind: Kind, text: str, exit_code: int = 0, *, cause: Cause | None = None) -> Problem:
-    """Make a problem with the title of its kind."""
+    """Create a problem with the standard title for its kind."""
     return Problem(kind.heading, text, exit_code, kind, cause or "")
 
 

@@ -1,4 +1,4 @@
-"""What a running phase tells its observers."""
+"""Progress updates of a running phase, and the observers that receive them."""
 
 # ruff: noqa: RUF009  these calls make fields
 
@@ -32,11 +32,13 @@ def _distinct_stores(ours: tuple[LostStore, ...], theirs: tuple[LostStore, ...])
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """The progress of a phase. ``planned`` is ``None`` if the number of operations has no limit. Of the ``begun``
-    operations, ``ended`` have ended. Each consists of up to ``batch`` records. ``target`` is the target rate of
-    records in the middle of the last window, and ``objectives`` are judged by this window.
+    """A snapshot of a running phase's progress.
 
-    In the sum of several workers, the fields without a rule are those of the first worker.
+    ``begun``, ``ended`` and ``planned`` count operations, each with up to ``batch`` records; ``planned`` is ``None`` if
+    there is no limit. ``target`` is the target rate in records at the middle of the latest window, and ``objectives``
+    has the SLO verdicts for that window.
+
+    When the progress of several workers is merged, fields without a merge rule come from the first worker.
     """
 
     phase: Phase
@@ -47,20 +49,20 @@ class Progress:
     errors: int = summed(default=0)
     window: Window | None = None
     counts: PhaseCounts = summed(default_factory=PhaseCounts)
-    """Since the phase began, and without histograms."""
+    """The counters since the phase began, without histograms."""
     target: float | None = if_both(operator.add)
     objectives: tuple[Verdict, ...] = ()
     lost_stores: tuple[LostStore, ...] = adds_up(_distinct_stores, default=())
-    """The stores that do not answer now."""
+    """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
     batch: int = 1
     keys: tuple[tuple[bytes, int, int], ...] = ()
     """A uniform sample of the window's requests, each with its first key, Region and store."""
     steps: tuple[StepSize, ...] = ()
-    """Those of a scenario's load, for all load generators together."""
+    """The sizes of a scenario's load steps, for all load generators together."""
     records_in_window: Mapping[str, int] = summed_by_key()
-    """What each step of a load in blocks has written in the ``window``."""
+    """The number of records that each step of a batched load wrote in the latest window."""
 
     @property
     def begun(self) -> int:
@@ -72,7 +74,7 @@ class Progress:
 
     @property
     def block_sizes(self) -> dict[str, float]:
-        """The average records in each step's blocks of the ``window``."""
+        """The mean number of records per batch of each load step, in the latest window."""
         return mean_blocks(self.records_in_window, self.window.series if self.window else {})
 
 
@@ -80,13 +82,13 @@ class Observer(Protocol):
     """Receives the progress of a phase. It is called on the event loop, so its methods must return quickly."""
 
     def progress(self, progress: Progress) -> None:
-        """A window ended."""
+        """Receive the progress at the end of each window, usually once a second."""
 
     def interval(self, interval: Interval) -> None:
-        """An interval ended."""
+        """Receive the metrics at the end of each reporting interval."""
 
     def problem(self, problem: Problem) -> None:
-        """A problem was detected. Each problem is reported once."""
+        """Receive a newly detected problem. Each problem is reported once."""
 
 
 class Silent:

@@ -1,4 +1,4 @@
-"""How a phase recovered from a fault: when operations failed, and when the rate was back."""
+"""Measures recovery from a fault: when operations began to fail, and when the throughput returned."""
 
 from __future__ import annotations
 
@@ -21,30 +21,30 @@ if TYPE_CHECKING:
 __all__ = ["COMPLETE", "PD_ANSWERS", "Recovery", "recovery_of"]
 
 COMPLETE = "all replicas are complete"
-"""The text of the event for this."""
+"""The text of the cluster event that all replicas are restored."""
 PD_ANSWERS = "PD responds again"
-"""The text of the event for this."""
+"""The text of the cluster event that PD is reachable again."""
 _EARLIER_PD_ANSWERS = "PD answers again"
 """The text of ``PD_ANSWERS`` in reports of 0.6.0 and earlier. ``merge`` can still read such reports."""
 BACK = 0.95
-"""The rate is back when it reaches this share of the rate before the fault."""
+"""The throughput has recovered when it reaches this fraction of its value before the fault."""
 _BEFORE = 30
-"""The rate before the fault is the median of at most this number of windows."""
+"""The throughput before a fault is the median of at most this many windows."""
 _PART_OF_A_SECOND = 0.5
-"""The last window may be too short for a rate."""
+"""Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
 _DIP_NS = 5 * NS_PER_SECOND
 """The rate must fall within this time after the first error; later changes have another cause."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """What a fault did to a phase. Times are in nanoseconds.
+    """The impact of a fault on a phase, and the time to recover. Times are in nanoseconds.
 
-    ``first_error_ns`` is since the phase began; the other times are since the first error. Rates are successful
-    operations per second. ``back_ns`` is when the rate was back to 95 % of ``rate_before``, and ``replicas_ns`` when
-    all replicas were complete again; ``None`` means that this did not happen while the phase ran, or is not known.
-    ``replicas_missing`` is true if PD still reported replicas as missing at the end. ``worst_rate`` is the lowest of
-    the whole phase. If that was not in the first dip, ``worst_ns`` says when, since the phase began.
+    ``first_error_ns`` and ``worst_ns`` count from the start of the phase, and the other times from the first error.
+    Rates are successful operations per second. ``back_ns`` is when the rate returned to 95 % of ``rate_before``, and
+    ``replicas_ns`` when all replicas were complete again; ``None`` means that this did not happen during the phase, or
+    is not known. ``replicas_missing`` is true if PD still reported missing replicas at the end. ``worst_rate`` is the
+    lowest rate of the whole phase. ``worst_ns`` is its time, if that was outside the first dip.
     """
 
     first_error_ns: int
@@ -59,7 +59,7 @@ class Recovery:
 
     @property
     def text(self) -> str:
-        """One sentence with all figures."""
+        """A one-sentence summary of the fault and the recovery."""
         back = "did not come back to 95 %" if self.back_ns is None else f"was back to 95 % after {_time(self.back_ns)}"
         when = f"after {_time(self.first_error_ns)}" if self.first_error_ns else "in the first interval"
         parts = [f"first error {when}"]
@@ -90,12 +90,12 @@ def recovery_of(
     *,
     is_steady: bool = True,
 ) -> Recovery | None:
-    """Describe how a phase recovered from its first fault; ``None`` if there was none, or if its time is not known.
+    """Measure how a phase recovered from its first fault; ``None`` if there was none, or if its time is not known.
 
-    ``started_wall_ns`` is the time at which the phase began. Events after its end are ignored. ``conflicts`` is how
-    many operations failed because of another transaction or the scenario's own code. They are no fault. With such, the
-    fault is when the first store did not answer, because windows do not tell them from other failures.
-    Unless the target ``is_steady``, a low rate after the first dip may be intended, and is not the worst one.
+    ``started_wall_ns`` is the start of the phase; events after its end are ignored. ``conflicts`` counts the operations
+    that failed because of another transaction or a script error. Those are not faults, but windows cannot distinguish
+    them, so if there are any, only a lost store marks the fault. ``is_steady`` means that the target rate is constant;
+    otherwise low rates after the first dip may be intended, and are ignored.
     """
     if not windows:
         return None
@@ -118,7 +118,7 @@ def recovery_of(
 
 
 def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: int) -> int:
-    """A fault is often noticed only at a timeout. It began when operations started to wait and none got a response."""
+    """Estimate when a fault began: when responses stopped. It is often noticed only later, at a timeout."""
     first = bisect_right(index.ends_ns, noticed_ns)
     silent = index.has_answers.rfind(True, 0, first) + 1
     for number in range(first, len(windows)) if silent < first else ():
@@ -128,8 +128,10 @@ def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: i
 
 
 def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
-    """Return when all replicas were complete after the fault, and whether some were missing at the end. The latter is
-    not known if PD did not answer any more, or had too many Regions to read them."""
+    """Return when all replicas were restored after the fault, and whether some were known to be missing at the end.
+
+    The final state is unknown if PD stopped responding, or had too many Regions to read.
+    """
     changed_ns, state, is_known = -1, COMPLETE, True
     for at_ns, kind, text in events:
         if kind == "replicas":
@@ -141,14 +143,17 @@ def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[in
 
 
 def _rates(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
-    """The throughput and the start of each of these windows that is long enough."""
+    """Yield the throughput and start time of each selected window that is longer than ``too_short_s``."""
     for number in numbers:
         if (length_s := (index.ends_ns[number] - index.starts_ns[number]) / NS_PER_SECOND) > too_short_s:
             yield index.successes[number] / length_s, index.starts_ns[number]
 
 
 def _dip(rates: Iterable[tuple[float, int]], fault_ns: int, before: float) -> tuple[int | None, float]:
-    """Return when the rate was back, and the lowest rate until then. A single good second counts only at the end."""
+    """Return the time until the throughput recovered, and its minimum until then.
+
+    Recovery needs two good windows in a row, except at the end of the phase.
+    """
     worst = before
     for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):
         at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= BACK * before

@@ -1,4 +1,4 @@
-"""Reads the name of a series: ``READ`` has the successful reads, and ``READ-FAILED`` those with that outcome."""
+"""Parses the names of latency series, such as ``READ`` (successful reads) and ``READ-FAILED``."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ __all__ = ["is_successful", "kind_of"]
 
 
 def kind_of(series_name: str) -> str:
-    """The kind of operation that a series counts: ``READ`` for ``READ`` and for ``READ-FAILED``."""
+    """Return the kind of operation that a series counts: ``READ`` for both ``READ`` and ``READ-FAILED``."""
     kind, _, _ = series_name.partition("-")
     return kind
 

@@ -1,4 +1,4 @@
-"""What a report knows about the servers of any database: how they are set up, and what they counted in a phase."""
+"""The server information in a report, for any database: settings, and the growth of counters during a phase."""
 
 from __future__ import annotations
 
@@ -11,19 +11,20 @@ from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 __all__ = ["TIDB_STORE", "Counters", "DdlJob", "LowHitRate", "Probe", "RegionCounts", "Setup"]
 
 TIDB_STORE = "store"
-"""The setting that is ``tikv`` if a TiDB keeps its records there."""
+"""The name of TiDB's storage engine setting. Its value is ``tikv`` if the data is in TiKV."""
 
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """When a write is acknowledged, and the few settings that decide figures.
+    """A database's write durability, and its main settings that affect performance.
 
-    ``syncs`` says whether a write waits for a sync of the disk; ``None`` if that is not known. It waits until
-    ``copies`` of the ``replicas`` have it; these count the leader too, and are 0 if they are not known.
-    With ``only_leader_syncs``, the other copies have received the write, but need not have synced it.
-    ``write_settings`` are the server's and our settings that decide this, and ``settings`` the others. ``layout`` names
-    the table's shards, partitions, indexes or engine in one line; it is empty for a table as ycsbpy creates it, and
-    ``None`` in a report of a release that did not look.
+    ``syncs`` is whether a write waits for a disk sync; ``None`` if unknown. A write is acknowledged when ``copies`` of
+    the ``replicas`` have it; both include the leader, and are 0 if unknown. With ``only_leader_syncs``, the other
+    copies have received the write, but need not have synced it.
+
+    ``write_settings`` has the server and client settings that determine durability, and ``settings`` the others.
+    ``layout`` describes the table's shards, partitions, indexes or engine in one line. It is empty for a table as
+    ycsbpy creates it, and ``None`` in reports of releases that did not record it.
     """
 
     syncs: bool | None = None
@@ -41,9 +42,9 @@ class Setup:
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """A question that tells whether the servers were alive while operations waited. Times are since 1970.
+    """A liveness check sent to the servers while operations were stalled. Times are in nanoseconds since 1970.
 
-    It ``is_answered`` if all ``servers`` have answered. ``silent`` has the addresses of those that are known not to.
+    ``is_answered`` is whether all ``servers`` responded. ``silent`` has the addresses known not to have responded.
     """
 
     asked_wall_ns: int
@@ -55,7 +56,7 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class RegionCounts:
-    """Where the Regions of our tables were from a ``second`` of the phase on: how many each store held, and led."""
+    """The number of the benchmark tables' Region replicas and leaders on each store, from ``second`` onwards."""
 
     second: float
     replicas: Mapping[int, int]
@@ -84,16 +85,19 @@ class LowHitRate:
 
 @dataclass(frozen=True, slots=True)
 class Counters:
-    """By how much the counters of ``servers`` servers grew in ``seconds`` around a phase, for all their clients.
+    """The growth of the servers' counters during a phase, caused by any of their clients.
 
-    ``growth`` has the names of ``databases/common/watcher.py``, and lacks those that the database does not count. It
-    may include up to ``lag_s`` seconds of our earlier work. ``requests_per_record`` has the most requests that the
-    driver sends for a read, an update and so on. ``cache_setting`` names the setting of the cache's size.
-    ``probes`` were sent only while no operation was answered. At the ``replaced`` addresses, another server answered
-    at the end, as after an election. ``waits`` are the samples of our own sessions, if the database has any.
-    ``round_trip_s`` is the time of a trivial query, and 0 if it was not measured. ``record_bytes`` is the size of a
-    built-in workload's records. ``regions`` are known on TiDB, if the user has named its PD. ``why_uncacheable``
-    has TiDB's reasons by the words of statements; the diagnosis derives ``low_plan_cache`` from these and the growth.
+    The counters cover ``servers`` servers and ``seconds`` seconds, and may include up to ``lag_s`` seconds of earlier
+    work. ``growth`` uses the names in ``databases/common/watcher.py``, and omits counters that the database lacks.
+
+    ``requests_per_record`` has the maximum number of requests that the driver sends for a read, an update and so on.
+    ``cache_setting`` names the setting for the cache size. ``probes`` has the liveness checks sent during stalls.
+    ``replaced`` has the addresses where a different server responded at the end, as after an election. ``waits`` has
+    samples of the benchmark's sessions, if the database provides them. ``round_trip_s`` is the latency of a trivial
+    query; 0 if not measured. ``record_bytes`` is the record size of a built-in workload.
+
+    On TiDB, ``regions`` is set if the user has given PD's address. ``why_uncacheable`` has TiDB's reasons for not
+    caching plans, by normalised statement; the diagnosis derives ``low_plan_cache`` from these and ``growth``.
     """
 
     seconds: float = 0.0
@@ -115,10 +119,10 @@ class Counters:
     low_plan_cache: tuple[LowHitRate, ...] = ()
 
     def of(self, name: str) -> float:
-        """The growth of a counter; 0 if there is none."""
+        """Return the growth of a counter, or 0 if the database lacks it."""
         return self.growth.get(name, 0.0)
 
     def by_name(self, counter: str) -> dict[str, float]:
-        """The growth of a counter for each table or command."""
+        """Return the growth of a counter for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

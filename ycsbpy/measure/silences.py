@@ -1,4 +1,4 @@
-"""Finds the times in which operations waited and none was answered. More clients would only have waited too."""
+"""Detects stalls: periods in which operations waited and none got a response. More clients would not have helped."""
 
 from __future__ import annotations
 
@@ -22,21 +22,19 @@ if TYPE_CHECKING:
 
 __all__ = ["has_outage", "no_answers", "silent_ns"]
 
-"""The title of the problem."""
 
 _SHORTEST_NS = 0.9 * NS_PER_SECOND
 _PAUSED_NS = 1.5 * NS_PER_SECOND
-"""A longer window shows that the client itself did not run."""
+"""A window longer than this means that the client process itself was paused."""
 _USUAL_TIMES = 10
-"""A silence counts only if it lasts this many times as long as the fastest operation of its kind. A shorter silence is
-just the time that such operations take."""
+"""A stall must last this many times as long as the fastest operation of its kind. Shorter gaps are normal latency."""
 _UNANSWERED = ("timeout", "no_connection")
 _PATIENCE_NS = 0.9 * NS_PER_SECOND
-"""A probe that is still open when a silence ends shows a stopped server only if it has waited this long."""
+"""A probe still pending at the end of a stall proves an unresponsive server only if it has waited this long."""
 
 
 class _State(Enum):
-    """What is known about the server during a silence."""
+    """The server's state during a stall, according to the liveness probes."""
 
     UNKNOWN = auto()
     ALIVE = auto()
@@ -44,8 +42,7 @@ class _State(Enum):
 
 
 class _Silence(NamedTuple):
-    """A time in which no operation was answered. It consists of whole windows, and counts from the start of the
-    phase."""
+    """A period of whole windows in which no operation got a response. Times count from the start of the phase."""
 
     start_ns: int
     end_ns: int
@@ -57,7 +54,7 @@ class _Silence(NamedTuple):
 
 
 def no_answers(summary: Summary) -> Problem | None:
-    """The warning that operations got no answer, from when, and what the probes have shown about the server."""
+    """Return a warning about the phase's stalls, with their times and the server's state; ``None`` without stalls."""
     found = _silences(summary)
     if not found:
         return None
@@ -72,8 +69,10 @@ def no_answers(summary: Summary) -> Problem | None:
 
 
 def _what_they_waited_for(summary: Summary) -> str:
-    """The likely cause of a silence in which the probes were answered. These may have reached a new leader, or a router
-    whose shard had none."""
+    """Describe the likely cause of a stall during which the server still responded to probes.
+
+    The probes may have reached a new leader, or a router whose shard had no leader.
+    """
     counters = counters_of(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
         return "another server has taken over, so they probably waited for an election or a failover"
@@ -84,8 +83,10 @@ def _what_they_waited_for(summary: Summary) -> str:
 
 
 def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:
-    """Say which servers stopped answering. One dead server of several can hold up all clients, because each client soon
-    needs a key of that server."""
+    """Describe which servers stopped responding.
+
+    One dead server of several can block all clients, because each client soon needs a key on that server.
+    """
     servers = max(probe.servers for probe in probes)
     silent = sorted({address for probe in probes for address in probe.silent})
     if len(silent) >= servers or servers == 1:
@@ -114,7 +115,7 @@ def _times_text(found: Sequence[_Silence]) -> str:
 
 
 def _state_of_server(summary: Summary, silence: _Silence) -> _State:
-    """What the probes within a silence have shown. An answer after its end may come from a server that is back."""
+    """Infer the server's state from the probes during a stall. Later responses may come from a recovered server."""
     end_ns, state = summary.started_wall_ns + silence.end_ns, _State.UNKNOWN
     for probe in _probes_in(summary, silence):
         is_within = probe.ended_wall_ns <= end_ns
@@ -132,12 +133,13 @@ def _probes_in(summary: Summary, silence: _Silence) -> list[Probe]:
 
 
 def has_outage(summary: Summary) -> bool:
-    """Whether calls waited in vain, or lost their server. A full machine or the clients are then not the cause."""
+    """Whether the phase had timeouts, connection errors or stalls. If so, CPU load or too few clients are not to
+    blame."""
     return any(error.error in (*_UNANSWERED, "connection_lost") for error in summary.errors) or silent_ns(summary) > 0
 
 
 def silent_ns(summary: Summary) -> int:
-    """How long no operation was answered, in all."""
+    """Return the total duration of the phase's stalls."""
     return sum(silence.ns for silence in _silences(summary))
 
 
@@ -150,7 +152,7 @@ def _silences(summary: Summary) -> list[_Silence]:
     least_wait_ns = 0.0 if any(error.error in _UNANSWERED for error in summary.errors) else _SHORTEST_NS
     waiting = {name: part.service for name, part in summary.series.items() if name != TOTAL}
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= least_wait_ns}
-    if not waiting:  # a day has many windows
+    if not waiting:  # avoids scanning the many windows of a long run
         return []
     fastest_ns = min(0 if name.endswith(FAILURES) else service.min_ns for name, service in waiting.items())
     shortest_ns = max(_SHORTEST_NS, _USUAL_TIMES * fastest_ns)
@@ -166,15 +168,18 @@ def _silences(summary: Summary) -> list[_Silence]:
 
 
 def _is_slow(summary: Summary, operation: str) -> bool:
-    """Whether the own code of a scenario's operation has most of its time, and could have filled a window."""
+    """Whether an operation spends most of its time in scenario code, and is slow enough to look like a stall."""
     parts = [part.service for name, part in summary.series.items() if kind_of(name) == operation]
     is_own = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
     return is_own and any(each.max_ns >= _SHORTEST_NS for each in parts)
 
 
 def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Silence, int, int]]:
-    """Each run of windows without an answer, with the sum and the maximum of the service times that ended in it or
-    right after it. These tell it from a pause between operations, and from errors that come at once."""
+    """Yield each sequence of windows without a response, with the sum and maximum of its service times.
+
+    The service times include the window right after the gap. They distinguish a stall from idle time between
+    operations, and from immediate errors.
+    """
     start_ns, end_ns, waited_ns, longest_ns = None, 0, 0, 0
     index = index_of(windows)
     for number, has_answers in enumerate(index.has_answers):

@@ -21,26 +21,31 @@ class WindowSink(Protocol):
     """Receives the histograms of each window. It is called on the event loop, so its methods must return quickly."""
 
     def begin(self, started_wall_ns: int) -> None:
-        """The phase begins. The time is in nanoseconds since 1970."""
+        """Receive the start time of the phase, in nanoseconds since 1970."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """A window ended. Its times are in nanoseconds since the phase began, and its histograms no longer change.
-        ``inner`` is for ``with_inner``."""
+        """Receive the final histograms of a window. Times are in nanoseconds since the phase began.
+
+        ``inner`` has the reads and updates inside read-modify-writes (see ``with_inner``).
+        """
 
 
 @dataclass(frozen=True, slots=True)
 class Sinks:
-    """The sinks of a phase. ``samples`` receives each operation that ends. With ``samples_inner``, it also receives the
-    read and the update inside of each read-modify-write."""
+    """The destinations of a phase's raw measurements.
+
+    ``samples`` receives each completed operation. With ``samples_inner``, it also receives the read and the update
+    inside each read-modify-write.
+    """
 
     samples: SampleQueue | None = None
     windows: tuple[WindowSink, ...] = ()
     samples_inner: bool = False
     keeps_time_line: bool = False
-    """Whether a sink stores all windows. The summary then has only those that the phase needs for its own warnings."""
+    """Whether a sink stores all windows. If so, the summary keeps only the few windows needed for warnings."""
 
     def begin(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:
-        """The phase begins. Both times are of the same moment, on the wall clock and on the recorder's clock."""
+        """Pass the phase's start time to all sinks, by both the wall clock and the recorder's clock."""
         if self.samples is not None:
             self.samples.begin(started_wall_ns - origin_ns, paced=paced)
         for sink in self.windows:

@@ -1,4 +1,4 @@
-"""The records that a continued load leaves out, because an earlier load has committed them.
+"""Counts the records that a resumed load skips because an earlier load committed them.
 
 These records do not count as loaded. A load with a target rate still waits as long as if it wrote them.
 """
@@ -19,5 +19,5 @@ SKIPPED_RECORDS = "records that were there already"
 
 
 def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
-    """How many records these steps have left out."""
+    """Return the number of records that these load steps skipped."""
     return sum(calls[step].events.get(SKIPPED_RECORDS, 0) for step in steps if step in calls)

@@ -1,4 +1,4 @@
-"""The titles of an SQL scenario's throughput figures, and what counts as a query."""
+"""Defines the titles of the SQL throughput metrics (TPS, QPS, tpmC), and what counts as a query."""
 
 from __future__ import annotations
 

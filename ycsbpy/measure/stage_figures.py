@@ -1,4 +1,4 @@
-"""The figures of each stage of a run whose target rate changes."""
+"""Computes the metrics of each stage of a run whose target rate changes."""
 
 from __future__ import annotations
 
@@ -21,8 +21,11 @@ __all__ = ["StageFigures", "mean_target", "stage_figures"]
 
 @dataclass(frozen=True, slots=True)
 class StageFigures:
-    """The operations that ended in a stage, to the nearest second: all together, and each kind. ``target`` is the
-    average in this time. Like the rates, it counts calls, not the records of batches."""
+    """The metrics of one stage of a changing target rate, in total and for each kind of operation.
+
+    Operations belong to the stage in which they ended, to the nearest second. ``target`` is the stage's mean target
+    rate. All rates count operations, not the records in batches.
+    """
 
     number: int
     start_s: float
@@ -33,7 +36,8 @@ class StageFigures:
 
 
 def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: int) -> float | None:
-    """The average target between two times. ``points`` are like ``Summary.targets``; without any, it is ``None``."""
+    """Return the mean target rate between two times, from ``points`` as in ``Summary.targets``; ``None`` without
+    any."""
     if not points or end_ns <= start_ns:
         return None
     start, end, due = start_ns / NS_PER_SECOND, end_ns / NS_PER_SECOND, 0.0
@@ -47,7 +51,7 @@ def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: in
 def stage_figures(
     points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
 ) -> tuple[StageFigures, ...]:
-    """The stages that have a window. The last one includes the operations that ended after it."""
+    """Compute the metrics of each stage that has a window. The last stage includes operations that ended after it."""
     starts_ns = [since * NS_PER_SECOND for (since, _), (until, _) in pairwise(points) if since < until]
     if not starts_ns:
         return ()

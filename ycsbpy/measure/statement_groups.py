@@ -25,19 +25,22 @@ _SLOWER, _LARGE_SHARE = 3, 0.25
 
 
 def numbered_like(table: str) -> str:
-    """A table's name with ``*`` in place of its number."""
+    """Replace the trailing number of a table's name with ``*``."""
     return f"{table.rstrip(digits)}*"
 
 
 def group_key(text: str) -> str:
-    """A text that is the same for all statements of a group."""
+    """Return a key that is equal for statements that differ only in their table numbers."""
     tables = set(_WORD.findall(" ".join(_TABLE.findall(text))))
     return _WORD.sub(lambda word: numbered_like(word[0]) if word[0] in tables else word[0], text)
 
 
 def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
-    """The statements of each group, by its name. With ``keep_slow``, a statement that is much slower on one table stays
-    by itself, because that table may lack an index."""
+    """Group statements that differ only in their table numbers. Return the statements by group name.
+
+    With ``keep_slow``, a statement that is much slower on one table stays separate, because that table may lack an
+    index.
+    """
     by_key: dict[str, list[str]] = {}
     for text in statements:
         by_key.setdefault(group_key(text), []).append(text)
@@ -53,7 +56,7 @@ def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = Tr
 
 
 def grouped(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, StatementCounts]:
-    """The added counts of each group that ``groups_of`` finds."""
+    """Sum the counts of statements that differ only in their table numbers (see ``groups_of``)."""
     groups = groups_of(statements, keep_slow=keep_slow)
     return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
 

@@ -1,4 +1,4 @@
-"""The forms in which a statement is recognised: its name in results, and the words that a server's digest keeps."""
+"""Normalises statements, to name them in results and to match them with a server's statement digests."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import lru_cache
 __all__ = ["CUT", "name_in_0_6", "name_of", "words_of"]
 
 CUT = "…"
-"""It ends the name of a statement that is too long."""
+"""The suffix of a statement name that was truncated."""
 
 _LONGEST_NAME = 4000
 _TOKEN = re.compile(
@@ -22,25 +22,27 @@ _TOKEN = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 _AROUND_TIMES = ("convert_tz", "interval", "microsecond")
-"""Our driver adds these words to the marks of times."""
+"""Keywords that ycsbpy's driver adds around the placeholders of time values."""
 
 
 def name_of(statement: str) -> str:
-    """A statement on one line. ``↵`` shows where a line with a comment has ended."""
+    """Return a statement's name in results: its text on one line. ``↵`` marks the end of a line with a comment."""
     lines = (f"{line} ↵" if "--" in line or "#" in line else line for line in statement.split("\n"))
     name = " ".join(" ".join(lines).split()).removesuffix(" ↵")
     return name if len(name) <= _LONGEST_NAME else name[:_LONGEST_NAME] + CUT
 
 
 def name_in_0_6(name: str) -> str:
-    """The shorter name that releases before 0.7.0 gave the same statement."""
+    """Return the shorter name that releases before 0.7.0 gave the same statement."""
     name = name.replace(" ↵", "")
     return name if len(name) <= 300 else f"{name[:300]}…"
 
 
 @lru_cache(maxsize=8192)
 def words_of(name: str) -> str:
-    """The keywords and names of a statement in lower case, without its values, comments, hints and punctuation. They
-    are the same for our name of a statement, and for the text in TiDB's summary."""
+    """Reduce a statement to its lower-case keywords and identifiers, without values, comments, hints or punctuation.
+
+    The result is the same for ycsbpy's name of a statement and for the text in TiDB's statement summary.
+    """
     words = (token["word"] or token["name"] for token in _TOKEN.finditer(name.lower()))
     return " ".join(word for word in words if word and word not in _AROUND_TIMES)

@@ -1,4 +1,4 @@
-"""What a report knows about each store: what it is, and what its own metrics said during a phase."""
+"""The TiKV store information in a report: each store's version, configuration and metrics during a phase."""
 
 from __future__ import annotations
 
@@ -23,12 +23,15 @@ __all__ = [
 ]
 
 _PLACES = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
-"""Settings that say where a store is. They differ between any two clusters."""
+"""Matches a store's addresses, paths and labels, which differ between any two clusters."""
 
 
 class StorePoint(NamedTuple):
-    """The time between two scrapes: its middle in seconds since the phase began, the cores in use, the mean time of a
-    sync of the Raft log, and the bytes that waited for compaction at its end."""
+    """A store's metrics for the period between two scrapes.
+
+    The fields are the period's midpoint in seconds since the phase began, the CPU cores in use, the mean Raft log sync
+    time, and the bytes pending compaction at the end.
+    """
 
     second: float
     cpu: float | None
@@ -38,10 +41,11 @@ class StorePoint(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Store:
-    """One store. ``config`` has dotted names, and no secrets. ``cores`` is 0 if it is not known.
+    """A TiKV store's version, configuration and metrics during a phase.
 
-    ``figures`` says by how much its metrics grew in the ``seconds`` after ``begin_s``, under the names of
-    ``diagnosis/metrics.py``. They include the requests of all clients. ``problem`` says why it could not be asked.
+    ``config`` has dotted names, and no secrets. ``cores`` is 0 if unknown. ``figures`` has the growth of each metric in
+    the ``seconds`` after ``begin_s``, for all clients, under the names in ``diagnosis/metrics.py``. ``problem`` is the
+    reason why the store could not be queried, if any.
     """
 
     id: int
@@ -59,26 +63,26 @@ class Store:
     problem: str = ""
 
     def rate(self, name: str) -> float:
-        """The growth of a figure per second. For CPU time, this is the number of cores in use."""
+        """Return a metric's growth per second. For CPU time, this is the number of cores in use."""
         return self.figures.get(name, 0.0) / self.seconds if self.seconds else 0.0
 
     def count(self, name: str) -> float:
-        """The number of samples of a timer."""
+        """Return the number of samples of a duration metric."""
         return self.figures.get(f"{name}.count", 0.0)
 
     def mean_ns(self, name: str) -> float:
-        """The mean of a timer; 0 without samples."""
+        """Return the mean of a duration metric; 0 without samples."""
         return self.figures.get(f"{name}.sum", 0.0) * 1e9 / self.count(name) if self.count(name) else 0.0
 
 
 def later_by(store: Store, seconds: float) -> Store:
-    """The store with its times counted from an origin that is so many seconds earlier."""
+    """Return a copy of the store with all its timestamps increased by ``seconds``."""
     points = tuple(point._replace(second=round(point.second + seconds, 1)) for point in store.points)
     return replace(store, begin_s=round(store.begin_s + seconds, 3), points=points)
 
 
 def host_of(address: str) -> str:
-    """The host in ``host:port``. All addresses of the own machine give ``localhost``."""
+    """Return the host of ``host:port``, or ``localhost`` for any loopback address."""
     host = address.rpartition(":")[0]
     return "localhost" if host.startswith("127.") or host == "[::1]" else host
 
@@ -89,7 +93,7 @@ def is_on_this_machine(address: str) -> bool:
 
 
 def overview(stores: Sequence[Store]) -> dict[str, str]:
-    """Describe the stores together. What none of them told is left out."""
+    """Summarise the stores' versions, cores, labels and settings. Values that no store reported are omitted."""
     labels = sorted({name for store in stores for name in store.labels})
     settings = sorted({name for store in stores for name in store.config})
     facts = {
@@ -113,8 +117,10 @@ def _together(values: Iterable[str]) -> str:
 
 
 def differences(old: Sequence[Store], new: Sequence[Store]) -> list[tuple[str, str, str]]:
-    """What differs between two clusters, as a name and both values. A setting that only one version has is no
-    difference, and neither is what only one cluster told."""
+    """Return the differences between two clusters' stores, as (name, old value, new value).
+
+    Settings that only one version has, or that only one cluster reported, are ignored.
+    """
     if not old or not new:
         return []
     before, after = overview(old), overview(new)
@@ -124,7 +130,7 @@ def differences(old: Sequence[Store], new: Sequence[Store]) -> list[tuple[str, s
 
 
 def stores_to_json(stores: Sequence[Store]) -> dict[str, Any]:
-    """The settings that all stores share are written once. A store whose settings are unknown has ``null``."""
+    """Convert stores to JSON, writing shared settings only once. Unknown settings become ``null``."""
     first, *others = [store.config for store in stores if store.config] or [{}]
     shared = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
     entries = []
@@ -136,7 +142,7 @@ def stores_to_json(stores: Sequence[Store]) -> dict[str, Any]:
 
 
 def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
-    """The reverse of ``stores_to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
+    """Parse the output of ``stores_to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
     shared = _texts(data["shared_config"])
     return tuple(
         Store(

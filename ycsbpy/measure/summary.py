@@ -1,10 +1,10 @@
 """The result of one phase: counts, latencies and errors. Summaries are immutable, and can be merged.
 
-*Series.* Successful operations are in the series of their kind (``READ``). The others have series of their own
+*Series.* Successful operations are in the series of their kind (``READ``). Other outcomes have separate series
 (``READ-NOT_FOUND``, ``READ-FAILED``, ``READ-UNKNOWN``), because errors that return in 50 µs would make the latencies
-look better. ``TOTAL`` merges the successful ones. Each series has service times, from sending to the answer. With a
-target, it also has response times, from when the operation was due to the answer; users of the database experience
-these.
+look better. ``TOTAL`` merges the successful series. Each series has service times, measured from when an operation was
+sent. With a target rate, it also has response times, measured from when the operation was due, which is the latency
+that users of the database experience.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ INTENDED = "Intended-"
 
 
 def series_name(kind: int, outcome: int, names: Sequence[str] = KIND_NAMES) -> str:
-    """The name of the series for a kind of operation and an outcome: ``READ``, ``READ-FAILED``, …"""
+    """Return the series name for a kind of operation and an outcome: ``READ``, ``READ-FAILED``, …"""
     name = names[kind]
     return name if outcome == Outcome.OK else f"{name}-{Outcome(outcome).name}"
 
@@ -87,7 +87,7 @@ class LostStore(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LatencyStats:
-    """The main figures of a histogram. Latencies are in nanoseconds; percentiles are by rank in percent."""
+    """Summary statistics of a latency histogram, in nanoseconds. ``percentiles_ns`` has keys such as 99.9."""
 
     count: int
     mean_ns: float
@@ -97,12 +97,12 @@ class LatencyStats:
 
     @classmethod
     def of(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
-        """Compute the figures. This takes microseconds, so it can be done while a run continues."""
+        """Compute a histogram's statistics. This takes microseconds, so it can be done during a run."""
         return cls(counts.total, _mean(counts), counts.min_ns, counts.max_ns, percentiles(counts, ranks))
 
     @classmethod
     def quick(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
-        """Another name for ``of``."""
+        """Compute a histogram's statistics. This is an alias of ``of``."""
         return cls.of(counts, ranks)
 
 
@@ -121,10 +121,10 @@ def _mean(counts: LatencyCounts) -> float:
 
 
 def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Mapping[str, Series]:
-    """The series of a phase as YCSB and go-ycsb count them.
+    """Return a phase's series with read-modify-writes counted as in YCSB and go-ycsb.
 
-    ``inner`` are the reads and updates inside of read-modify-writes. They are added to the other reads and updates. A
-    read-modify-write is counted beside them, however it ended, and is not in the total.
+    ``inner`` has the reads and updates inside read-modify-writes, which are added to the other reads and updates. The
+    read-modify-writes themselves form one series, whatever their outcome, and are not in the total.
     """
     if not inner:
         return series
@@ -138,7 +138,7 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
 
 
 def error_text(error: ErrorCount) -> str:
-    """``7 x look failed: undefined_column (shop.py:5: column "nme" does not exist)``"""
+    """Format an error count: ``7 x look failed: undefined_column (shop.py:5: column "nme" does not exist)``."""
     example = " ".join(error.example.split())
     if len(example) > _LONGEST_EXAMPLE:
         example = f"{example[:_LONGEST_EXAMPLE]}…"
@@ -149,9 +149,11 @@ def error_text(error: ErrorCount) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Interval:
-    """One interval of a run: its times in nanoseconds since the phase began, the series of the interval (``window``),
-    and the series since the start (``total``). The ``_inner`` series are for ``with_inner``. If the target rate changes
-    during the run, ``target`` is its average in the interval."""
+    """The latencies of one reporting interval (``window``), and the totals since the phase began (``total``).
+
+    Times are in nanoseconds since the phase began. The ``_inner`` series are for ``with_inner``. If the target rate
+    changes during the run, ``target`` is its average in the interval.
+    """
 
     start_ns: int
     end_ns: int
@@ -161,16 +163,16 @@ class Interval:
     window_inner: Mapping[str, Series] = field(default_factory=dict)
     target: float | None = None
     block_sizes: Mapping[str, float] = field(default_factory=dict)
-    """As in ``Summary``, for the ``window``."""
+    """The mean number of records per batch of each load step, in this interval."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """As in ``Summary``, since the start."""
+    """The number of records that each load step has written since the phase began."""
 
     @property
     def seconds(self) -> float:
         return (self.end_ns - self.start_ns) / NS_PER_SECOND
 
     def glance(self, *, service: bool = False) -> Glance:
-        """Return the figures of all operations that ended in this time."""
+        """Return the key metrics of all operations that ended in this interval."""
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
         return _glance(TOTAL, self.seconds, stats, self.window, self.block_sizes)
@@ -229,7 +231,7 @@ class Summary:
     stores: Mapping[int, str] = field(default_factory=dict)
     recovery: Recovery | None = None
     times: Mapping[str, Mapping[str, int]] = field(default_factory=dict, repr=False)
-    """Where the time of each kind of operation went, as sums by name. Only the native driver measures this."""
+    """For each kind of operation, the total time spent in each stage. Only the native driver measures this."""
     diagnosis: Diagnosis | None = None
     """The latency breakdown, the bottlenecks and the servers' setup. Only phases on a database server have one."""
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
@@ -237,7 +239,7 @@ class Summary:
     engine: str = ""
     """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none."""
     why_python: str = ""
-    """Why the native engine did not run the clients, if the driver has one."""
+    """The reason why the clients ran in Python, although the native engine supports the database."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
     """The number of records that each load step has written. Only a scenario's batched load has this."""
     sql_scenario: str = ""
@@ -297,7 +299,7 @@ class Summary:
         return stage_figures(self.targets, self.windows, self.batch)
 
     def target_at(self, second: float) -> float | None:
-        """The target rate at a time since the start; ``None`` without a target."""
+        """Return the target rate at a time since the start; ``None`` without a target."""
         for (begin, rate), (end, next_rate) in pairwise(self.targets):
             if begin <= second < end:
                 return rate + (next_rate - rate) * (second - begin) / (end - begin)
@@ -305,7 +307,10 @@ class Summary:
 
     @property
     def _short_in_schedule(self) -> int:
-        """``short_batch`` without the records that a continued load has skipped, because the schedule includes them."""
+        """The number of records by which the scheduled batches fall short of full size.
+
+        Unlike ``short_batch``, this excludes the records that a resumed load skipped, because they were scheduled.
+        """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
     @property
@@ -319,13 +324,15 @@ class Summary:
 
     @property
     def target_share(self) -> float | None:
-        """The share of the target rate that was reached. The schedule includes no time for the last operations to end,
-        so their mean service time does not count. ``None`` without a target."""
+        """The fraction of the target rate that was reached; ``None`` without a target.
+
+        The schedule leaves no time for the last operations to finish, so their mean service time is not counted.
+        """
         if not self.due_rate or not self.elapsed_ns:
             return None
         due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._short_in_schedule
         answered = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._short_in_schedule)
-        if self.records_by_kind:  # the blocks that were not loaded may be smaller than ``batch``
+        if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(answered, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
         mean_ns = sum(counts.sum_ns for counts in last) / max(1, sum(counts.total for counts in last))
@@ -333,7 +340,7 @@ class Summary:
 
     @property
     def last_service_ns(self) -> int:
-        """The longest service time of the operations that ended last. A schedule includes no time for them to end."""
+        """The maximum service time in the last two windows, by which a phase can overrun its schedule."""
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)
 
@@ -352,11 +359,11 @@ class Summary:
         return self.series[name].latencies()
 
     def mean(self, name: str = TOTAL) -> float:
-        """The mean latency in milliseconds."""
+        """Return the mean latency in milliseconds."""
         return _mean(self._latencies(name)) / 1e6
 
     def _why_no_success(self, name: str) -> str:
-        """Why an operation has no latencies; empty if its name is probably misspelt."""
+        """Explain why an operation has no latencies. Return an empty string if its name is probably misspelt."""
         if own_errors := [error for error in self.errors if error.kind == name]:
             return error_text(own_errors[0])
         if self.accounting.ok and name not in self.by_kind:
@@ -364,15 +371,15 @@ class Summary:
         return next(map(str, self.problems), "") or next(map(error_text, self.errors), "")
 
     def p50(self, name: str = TOTAL) -> float:
-        """The median latency in milliseconds."""
+        """Return the median latency in milliseconds."""
         return self.percentile(50.0, name)
 
     def p95(self, name: str = TOTAL) -> float:
-        """The 95th percentile of the latency in milliseconds."""
+        """Return the 95th percentile of the latency in milliseconds."""
         return self.percentile(95.0, name)
 
     def p99(self, name: str = TOTAL) -> float:
-        """The 99th percentile of the latency in milliseconds."""
+        """Return the 99th percentile of the latency in milliseconds."""
         return self.percentile(99.0, name)
 
     def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:
@@ -419,7 +426,7 @@ class Summary:
         ]
 
     def _points(self) -> list[dict[str, Any]]:
-        """The figures of each second. ``TOTAL`` has a row for each, also if nothing succeeded in it."""
+        """Return a row of metrics for each second and series. ``TOTAL`` has a row even if no operation succeeded."""
         points = []
         for window in without_short_end(self.windows):
             total = window.get() or WindowSeries(CoarseCounts())
@@ -440,15 +447,15 @@ _SHARED_FIELDS = tuple(one.name for one in fields(PhaseCounts) if one.name != "b
 
 
 def summary_of(counts: PhaseCounts) -> Summary:
-    """Make the summary of a phase. Its objectives, recovery and diagnosis are found in it afterwards."""
+    """Build a phase's summary from its counters. SLO verdicts, recovery and diagnosis are added later."""
     values = {name: getattr(counts, name) for name in _SHARED_FIELDS}
-    if counts.records_by_kind:  # each step of a load has a last block, and may have smaller blocks
+    if counts.records_by_kind:  # each load step has its own batch size and a short last batch
         values["short_batch"] = counts.accounting.ok * counts.batch - sum(counts.records_by_kind.values())
     return Summary(**values)
 
 
 def throughputs(summary: Summary) -> dict[str, float]:
-    """Those of ``tps``, ``qps`` and ``tpmc`` that apply to a phase."""
+    """Return the SQL throughput metrics (``tps``, ``qps``, ``tpmc``) that apply to a phase."""
     if not summary.sql_scenario or summary.phase == "load" or not summary.elapsed_ns:
         return {}
     counts = {"tps": summary.accounting.ok, "qps": sum(map(queries, summary.calls.values()))}
@@ -459,7 +466,7 @@ def throughputs(summary: Summary) -> dict[str, float]:
 
 
 def counts_of(summary: Summary) -> PhaseCounts:
-    """The counts that a summary was made from."""
+    """Return the raw counters that a summary was built from."""
     return PhaseCounts(begun=summary.accounting.done, **{name: getattr(summary, name) for name in _SHARED_FIELDS})
 
 

@@ -1,4 +1,4 @@
-"""What our own sessions were doing in a server, according to samples that were taken during a phase."""
+"""Wait statistics of the benchmark's server sessions, from samples taken during a phase."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ __all__ = ["LOCKS", "NAMES", "PART_OF", "Activity", "Wait", "Waits"]
 
 
 class Activity(StrEnum):
-    """What a session is doing. Reports store the values, and may have some that this version does not know."""
+    """The state of a server session in a sample. Reports store the values, and newer reports may have unknown ones."""
 
     RUNNING = "running"
     SCAN = "scan"
@@ -35,7 +35,7 @@ class Activity(StrEnum):
     IN_TRANSACTION = "in_transaction"
     IDLE = "idle"
     FOREIGN = "foreign"
-    """The holder of a lock is not one of our sessions."""
+    """The lock is held by a session that does not belong to the benchmark."""
 
 
 LOCKS = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.GLOBAL_LOCK, Activity.ADVISORY_LOCK)
@@ -58,7 +58,7 @@ NAMES: Mapping[str, str] = {
     Activity.OTHER: "other waits",
     Activity.IN_TRANSACTION: "idle in a transaction",
 }
-"""The names for people, in the order of a chart."""
+"""The display name of each session activity, in chart order."""
 
 PART_OF: Mapping[str, str] = {
     **dict.fromkeys((Activity.RUNNING, Activity.SCAN, Activity.TEMPORARY_FILE), "running"),
@@ -75,13 +75,16 @@ PART_OF: Mapping[str, str] = {
     Activity.BACKOFF: "retries",
     Activity.QUOTA: "quota",
 }
-"""The part of an operation's time to which an activity belongs. In the other activities, the server has no call."""
+"""Maps session activities to parts of the latency breakdown. In unlisted activities, no call is in progress."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """Sessions were found ``hits`` times in an activity, which stands for ``seconds`` of all sessions together.
-    ``statement`` is one of the scenario's; it is empty for all others."""
+    """The time that sessions spent in one activity and statement.
+
+    The samples had ``hits`` such sessions, which represent ``seconds`` of total session time. ``statement`` is empty
+    for statements that are not the scenario's.
+    """
 
     activity: str
     statement: str
@@ -91,11 +94,11 @@ class Wait:
 
 @dataclass(frozen=True, slots=True)
 class Waits:
-    """The result of all ``samples`` of a phase. One of them has found at most ``sessions`` sessions.
+    """The aggregated session samples of a phase. ``sessions`` is the maximum number of sessions in one sample.
 
-    ``holders`` says how often the session at the head of a queue for locks was in each activity. ``over_time`` has the
-    mean number of sessions in each activity, for each of the periods whose middles are ``times_s``.
-    ``foreign_session`` names the last holder that was not ours.
+    ``holders`` counts, by activity, the sessions found at the head of a lock queue. ``over_time`` has the mean number
+    of sessions in each activity, for the periods centred on ``times_s``. ``foreign_session`` names the last lock holder
+    that did not belong to the benchmark.
     """
 
     samples: int = 0

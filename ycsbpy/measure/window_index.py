@@ -1,6 +1,6 @@
-"""The few figures of each window that a result needs, kept in memory.
+"""An in-memory index of the few per-window metrics that a result needs.
 
-Reading the windows of three days from their file takes seconds each time. So a phase updates the index while it runs.
+Reading three days of windows from their file takes seconds each time, so a phase updates the index while it runs.
 """
 
 from __future__ import annotations
@@ -24,12 +24,15 @@ _NO_LATENCY = -1
 
 
 def has_answers(window: Window) -> bool:
-    """Whether an operation ended in a window without failing."""
+    """Whether any operation in a window completed without failing."""
     return any(part.count and not name.endswith(FAILURES) for name, part in window.series.items())
 
 
 class WindowIndex:
-    """Each array has one entry per window. ``failed``, ``unknown`` and ``stores`` are the sums of all windows."""
+    """Key metrics of a time series, in arrays with one entry per window.
+
+    ``failed``, ``unknown`` and ``stores`` are totals over all windows.
+    """
 
     def __init__(self) -> None:
         self.starts_ns, self.ends_ns, self.successes = array("q"), array("q"), array("d")

@@ -31,7 +31,7 @@ class WindowStats(Window):
         super().__init__(start_ns, end_ns, {name: self._series(name) for name in names})
 
     def get(self, name: str = TOTAL) -> WindowSeries | None:
-        """See ``Window``."""
+        """Return a series, or ``None`` if the window has none with this name."""
         return self._series(name) if name in self.stats else None
 
     def until(self, other: Window) -> Window:
@@ -41,12 +41,12 @@ class WindowStats(Window):
         return WindowStats(self.start_ns, other.end_ns, {**self.stats, **other.stats, **both})
 
     def to_json(self) -> list[Any]:
-        """Return ``[start, end, {series: figures}]``."""
+        """Return ``[start, end, {series: statistics}]``."""
         return [self.start_ns, self.end_ns, plain(self.stats)]
 
     @classmethod
     def from_json(cls, data: Sequence[Any]) -> Window:
-        """The reverse of ``to_json``. Raises ``ValueError`` if the data is invalid."""
+        """Parse the output of ``to_json``. Raises ``ValueError`` for invalid data."""
         return cls(*checked(tuple[int, int, dict[str, LatencyStats]], data))
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -59,7 +59,7 @@ class WindowStats(Window):
 
 @dataclass(frozen=True, slots=True)
 class _Figures:
-    """Answers those questions to ``CoarseCounts`` that need no histogram."""
+    """Emulates a ``CoarseCounts`` histogram from stored statistics. Queries that need the buckets raise an error."""
 
     stats: LatencyStats
 

@@ -27,9 +27,9 @@ __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merge
 
 _RANKS = (50.0, 95.0, 99.0, 99.9)
 _IN_MEMORY = 1 << 20
-"""Shorter runs need no file."""
+"""Windows are buffered up to this many bytes, so short runs need no temporary file."""
 _WITHOUT_DISK = 256 << 20
-"""The bytes that are kept in memory if the file cannot be written: about a day."""
+"""The maximum bytes of windows kept in memory if the file cannot be written: enough for about a day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,8 +57,10 @@ class WindowSeries:
 
 @dataclass(frozen=True, slots=True)
 class StoreWindow:
-    """What one store answered as the leader of Regions, in one window: the service times of its successful and
-    abandoned requests, and the number of failed ones."""
+    """The requests that one store served as Region leader in one window.
+
+    ``service`` has the service times of successful and abandoned requests, and ``failed`` counts failed requests.
+    """
 
     service: CoarseCounts
     failed: int = 0
@@ -69,10 +71,10 @@ class StoreWindow:
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """One window. Its times are in nanoseconds since the phase began.
+    """The latencies of one time window, usually a second. Times are in nanoseconds since the phase began.
 
-    ``series`` has the same names as ``Summary.series``, without ``TOTAL``. ``stores`` has the stores by their id; it is
-    empty if the driver does not know which store answers.
+    ``series`` has the same names as ``Summary.series``, without ``TOTAL``. ``stores`` has the requests by store id; it
+    is empty if the driver cannot attribute requests to stores.
     """
 
     start_ns: int
@@ -97,7 +99,7 @@ class Window:
     def glance(
         self, name: str = TOTAL, *, service: bool = False, block_sizes: Mapping[str, float] | None = None
     ) -> Glance:
-        """Return the figures of the operations that ended in this window."""
+        """Return the key metrics of the operations that ended in this window."""
         series = self.get(name)
         latencies = series.latencies(service=service) if series else CoarseCounts()
         percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _RANKS}
@@ -124,7 +126,7 @@ class Window:
 
     @classmethod
     def from_json(cls, data: Sequence[Any]) -> Window:
-        """The reverse of ``to_json``. Raises ``ValueError`` or ``TypeError`` if the data is invalid."""
+        """Parse the output of ``to_json``. Raises ``ValueError`` or ``TypeError`` for invalid data."""
         start_ns, end_ns, series, stores = data
         numbers = (start_ns, end_ns, *(failed for _, failed in stores.values()))
         if any(type(number) is not int for number in numbers):
@@ -144,17 +146,17 @@ class Window:
 
 
 class WindowLog(Sequence[Window]):
-    """Windows in a temporary file, which is deleted when the log is no longer used.
+    """A sequence of time windows, backed by a temporary file that is deleted with the log.
 
-    If the file cannot be written, for example because the disk is full, the windows stay in memory. If they become too
-    many, ``problem`` tells why, and the log has only the windows from before.
+    If the file cannot be written, for example because the disk is full, the windows stay in memory. Once that memory
+    reaches its limit, later windows are discarded and ``problem`` has the write error.
     """
 
     def __init__(self, windows: Iterable[Window] = ()) -> None:
         self._file: IO[bytes] | None = None
         self._written = 0
         self._recent = bytearray()
-        """What follows the ``_written`` bytes of the file."""
+        """The encoded windows that have not been written to the file yet."""
         self._ends = array("Q", [0])
         self.problem = ""
         for window in windows:
@@ -211,14 +213,14 @@ class WindowLog(Sequence[Window]):
 
 
 def json_texts(windows: Sequence[Window]) -> Iterator[str]:
-    """Each window as one line of JSON. A log has these texts already."""
+    """Yield each window as one line of JSON. A ``WindowLog`` already stores its windows in this form."""
     if isinstance(windows, WindowLog):
         return map(windows._text, range(len(windows)))  # noqa: SLF001  ours
     return (json.dumps(window.to_json(), separators=(",", ":")) for window in windows)
 
 
 def without_short_end(windows: Iterable[Window]) -> list[Window]:
-    """Join the last window with the one before it if it is too short for figures of its own."""
+    """Merge the last window into the previous one if it is too short for meaningful metrics."""
     joined = list(windows)
     if len(joined) > 1 and joined[-1].seconds < joined[0].seconds / 2:
         joined[-2:] = [joined[-2].until(joined[-1])]
@@ -263,7 +265,7 @@ _Part = TypeVar("_Part", bound=_Addable)
 
 
 def added(groups: Iterable[Mapping[_Key, _Part]]) -> dict[_Key, _Part]:
-    """Add the parts that have the same key."""
+    """Merge several mappings by adding the values of equal keys."""
     total: dict[_Key, _Part] = {}
     for group in groups:
         for key, part in group.items():

@@ -1,4 +1,4 @@
-"""What the calls of a scenario did: a few lines for the terminal, and all of it as tables."""
+"""Formats the statistics of a scenario's database calls, as short remarks for the terminal and as full tables."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ if TYPE_CHECKING:
 __all__ = ["call_lines", "call_rows", "event_rows", "flow_figures", "flow_lines", "flow_text", "statement_rows"]
 
 _NOTABLE_SHARE = 0.05
-"""Fewer lost swaps or repeated transactions get no line."""
+"""Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
 _NOTABLE_OWN_SHARE = 0.2
 _NOTABLE_OWN_NS = 1_000_000
 _NOTABLE_MB_S = 1.0
-"""Fewer megabytes a second limit neither a network nor a disk."""
+"""Data rates below this many MB/s are not shown, because they limit neither a network nor a disk."""
 _SHOWN_EVENTS = 5
 _HIT_RATIO = "hit ratio"
 _FLOW_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
-    """Remarks on the calls and events of a scenario, as pairs of a title and a sentence. Most runs have none."""
+    """Return remarks on a scenario's calls and events, as (title, sentence) pairs. Most runs have none."""
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         if remarks := "; ".join(_remarks(summary, name, counts)):
@@ -51,7 +51,7 @@ def call_lines(summary: Summary) -> list[tuple[str, str]]:
 
 
 def call_rows(summary: Summary) -> list[list[str]]:
-    """A table with its head, and a row for each operation. Columns that would have only zeros are left out."""
+    """Return the table of call statistics: a header, and a row per operation. All-zero columns are omitted."""
     names = sorted(summary.calls)
     counts = [summary.calls[name] for name in names]
     found, absent = "keys found", "keys absent"
@@ -80,7 +80,7 @@ def call_rows(summary: Summary) -> list[list[str]]:
 
 
 def event_rows(summary: Summary) -> list[list[str]]:
-    """The operation, the name and the count of each of the scenario's own events."""
+    """Return a row of (operation, event, count) for each event that the scenario counted."""
     return [
         [name, event, f"{count:,}"]
         for name, counts in sorted(summary.calls.items())
@@ -89,8 +89,10 @@ def event_rows(summary: Summary) -> list[list[str]]:
 
 
 def statement_rows(summary: Summary) -> list[list[str]]:
-    """A table with its head, and a row for each statement or command, in the order of its first use. The share is
-    that in the time of all statements of its operation. It is empty for a scenario without any."""
+    """Return the table of statements: a header, and a row per statement or command in order of first use.
+
+    The share is relative to the time of all statements in the same operation. Without statements, the table is empty.
+    """
     rows = []
     for name, counts in sorted(summary.calls.items()):
         whole_ns = sum(each.sum_ns for each in counts.statements.values())
@@ -104,7 +106,7 @@ def statement_rows(summary: Summary) -> list[list[str]]:
 
 
 def flow_lines(summary: Summary) -> list[tuple[str, str]]:
-    """A title and the ``flow_text`` of each operation that has one, without a hit ratio of 100 %."""
+    """Return a (title, text) pair with each operation's hit ratio and data rates. A hit ratio of 100 % is omitted."""
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         cells = _flow_cells(counts, summary.seconds)
@@ -116,7 +118,7 @@ def flow_lines(summary: Summary) -> list[tuple[str, str]]:
 
 
 def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
-    """The share of the keys that reads have found, and the megabytes a second; only those that apply."""
+    """Return the read hit ratio and the MB/s read and written, where they apply."""
     figures = {}
     asked = counts.keys_found + counts.keys_absent
     if asked and not reads_rows(counts):
@@ -128,7 +130,7 @@ def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
 
 
 def flow_text(counts: CallCounts, seconds: float) -> str:
-    """The ``flow_figures`` that are large enough to matter, in words: ``hit ratio 93.1%, 12.5 MB/s read``."""
+    """Format the hit ratio and any significant data rates: ``hit ratio 93.1%, 12.5 MB/s read``."""
     return _in_words(_flow_cells(counts, seconds))
 
 

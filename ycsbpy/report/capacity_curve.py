@@ -24,15 +24,17 @@ _BAR = 24
 
 
 def search_lines(document: Document) -> list[str]:
-    """The ``capacity_lines`` of a search that has a result, after a warning if its stores were embedded ones."""
+    """Format the capacity result in a document, preceded by a warning if the cluster was embedded."""
     assert document.capacity is not None
     lines = capacity_lines(document.capacity, document.phases)
     return ["The stores were embedded ones: this is not a benchmark.", *lines] if document.is_embedded else lines
 
 
 def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
-    """Return the result in lines of at most 80 characters: a sentence, its interval, a table with a bar chart, and
-    what limits the rate according to the ``phases`` of its document."""
+    """Format a capacity result in lines of at most 80 characters.
+
+    The lines have the rate, its interval, a table with a bar chart, and the bottlenecks diagnosed in ``phases``.
+    """
     pairs = [("Writes", write_text(setup_of(phase))) for phase in phases if has_writes(phase)]
     pairs += [pair for phase in phases for pair in why_lines(phase)]
     why = pair_lines([(title, text) for title, text in pairs if text])
@@ -42,7 +44,7 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
 
 
 def rounded_rate(rate: float) -> str:
-    """Format a rate with three significant digits, because more would not be true: ``15,400``, ``0.25``."""
+    """Format a rate with three significant digits, to avoid false precision: ``15,400``, ``0.25``."""
     if not rate:
         return "0"
     digits = 2 - math.floor(math.log10(rate))
@@ -50,7 +52,7 @@ def rounded_rate(rate: float) -> str:
 
 
 def answer(capacity: Capacity) -> list[str]:
-    """The rate with its objectives, and how certain it is."""
+    """Return sentences that state the capacity, its SLOs and its uncertainty."""
     objectives = " and ".join(capacity.objectives)
     if not capacity.rate:
         return [f"No {'tested rate met' if capacity.limit is Limit.INTERRUPT else 'rate meets'} {objectives}."]
@@ -70,7 +72,7 @@ def answer(capacity: Capacity) -> list[str]:
 
 
 def higher_rate(capacity: Capacity) -> list[str]:
-    """A sentence that says why the highest rate that met the objectives is not the answer; none if it is."""
+    """Explain why a higher rate that met the SLOs is not the result. Return no lines if there was no such rate."""
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
     if met is None or met.rate <= capacity.rate or rounded_rate(met.rate) == rounded_rate(capacity.rate):
         return []
@@ -84,7 +86,7 @@ def higher_rate(capacity: Capacity) -> list[str]:
 
 
 def _curve(capacity: Capacity) -> list[str]:
-    """One line for each rate. The bars are on a logarithmic scale, and a line shows the limit of the objective."""
+    """Draw a bar chart of the latency at each rate, on a logarithmic scale with a marker at the SLO's limit."""
     objective = capacity.shown_objective
     rank = float(objective.figure[1:])
     shown = [point for point in capacity.points if point.percentiles_ns[rank]]
@@ -105,7 +107,7 @@ def _curve(capacity: Capacity) -> list[str]:
 
 
 class _Scale:
-    """A logarithmic scale from half the lowest latency to the highest, with a mark at the limit."""
+    """A logarithmic scale from half the lowest latency to the highest, with a marker at the SLO's limit."""
 
     def __init__(self, points: Sequence[CapacityPoint], rank: float, limit_ns: float) -> None:
         latencies = [point.percentiles_ns[rank] for point in points]
@@ -115,7 +117,7 @@ class _Scale:
         self.title = f"{'':{self._limit}}│ {duration(limit_ns)}"
 
     def bar(self, latency_ns: float) -> str:
-        """A bar, with the mark of the limit if the bar is shorter."""
+        """Draw a latency as a bar, followed by the limit's marker if the bar does not cover it."""
         length = self._place(latency_ns)
         return "█" * length if length > self._limit else f"{'█' * length:{self._limit}}│"
 
