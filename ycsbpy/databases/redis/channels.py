@@ -1,4 +1,4 @@
-"""The engine's connections for users' own commands, and what their errors mean."""
+"""Provides native connections for a scenario's Redis commands, and classifies their errors."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ __all__ = ["Lane", "failure_of"]
 _MISTAKES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
 _WRONG_WORDS = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
 _OF_PROXY = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
-"""A proxy that has lost the server's answer reports this with ``ERR`` too."""
+"""Matches the ``ERR`` replies with which a proxy reports that it lost the server's response."""
 _BEFORE_ANY_WRITE = re.compile(
     r"(NOSCRIPT|MOVED|ASK|CROSSSLOT|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|LOADING|BUSY|EXECABORT|READONLY|OOM) "
     r"|NOPERM .*'(eval|evalsha|fcall)' command"
     r"|ERR (Error compiling|Function not found|Number of keys|wrong number of arguments for '(eval|fcall))"
 )
-"""The errors of a script that has written nothing. Redis says ``OOM`` only to a script's first write."""
+"""Matches the errors which prove that a script wrote nothing. Redis returns ``OOM`` only at a script's first write."""
 _HINTS = {
     "moved": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "crossslot": "give its keys the same tag in braces, as in {user7}:name",
@@ -43,7 +43,7 @@ _HINTS = {
 
 
 class Lane(dict["Server", SharedConnection[RedisChannel]]):
-    """One connection to each server, on which a call may take ``seconds``."""
+    """A set of connections, one for each server, created on first use. ``seconds`` is the timeout of a call."""
 
     def __init__(self, router: Router, seconds: float) -> None:
         super().__init__()
@@ -96,8 +96,10 @@ class _Channels(Connector[RedisChannel]):
 
 
 def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
-    """What an error means for one command. It is a reply of the server, or the exception of a lost call.
-    ``is_from_redis`` says that no proxy is known to be between us and the server."""
+    """Convert an error reply, or the exception of a lost call, to the ``StatementError`` of one command.
+
+    ``is_from_redis`` means that no proxy is known to be in front of the server.
+    """
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome
         return StatementError(outcome, error.result.error, error.result.detail, is_mistake=error.is_mistake)

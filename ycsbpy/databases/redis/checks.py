@@ -1,4 +1,4 @@
-"""Refuses what the server, a proxy or the user's rights do not allow, before the first write."""
+"""Checks before the first write that the Redis server, any proxy and the user's ACL allow the job."""
 
 from __future__ import annotations
 
@@ -32,17 +32,20 @@ _HARMLESS = {
     "SET": ("value", "XX"),
     "DEL": (),
 }
-"""The arguments with which a command changes nothing if its key is missing. Redis checks the rights first."""
+"""Arguments for probing whether a command is permitted. With these arguments and a missing key, the command changes
+nothing, but Redis still checks the ACL."""
 _LEAST_BULK_LIMIT = 2**20
 _JSON_OF_FIELD = 10
-"""Quotes, colon, comma and the padding of base64."""
+"""The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
 
 async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
-    """Refuse a job that cannot work on this server, and warn about a doubtful one. ``info`` is the server's ``INFO``.
-    Raises ``NotSupportedError``."""
+    """Raise ``NotSupportedError`` if the job cannot work on this server, and warn about doubtful setups.
+
+    ``info`` has the fields of the server's ``INFO``.
+    """
     config = intent.config
-    if not intent.is_scenario:  # whose commands and keys are not known
+    if not intent.is_scenario:  # a scenario's commands and keys are unknown
         await _check_records(router, intent)
     if intent.writes and (master := master_of(info)):
         intent.warn(
@@ -69,15 +72,16 @@ async def _check_records(router: Router, intent: Intent) -> None:
 
 
 async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:
-    """Refuse a drop if the keys cannot be listed or deleted. Raises ``NotSupportedError``."""
+    """Raise ``NotSupportedError`` if the table's keys cannot be listed or deleted."""
     await check_can_list(router)
     await _check_allowed(router, "DEL", table, keyprefix)
 
 
 async def check_can_list(router: Router) -> None:
-    """Check that the server lists its keys. Raises ``NotSupportedError`` without ``SCAN``, and ``ClusterError`` if the
-    server fails. twemproxy closes the connection for a command that it does not know; a server that is going down would
-    not do so twice."""
+    """Raise ``NotSupportedError`` if ``SCAN`` is unavailable, or ``ClusterError`` if the server fails.
+
+    twemproxy closes the connection on an unknown command. A second attempt distinguishes that from a server shutdown.
+    """
     master = router.masters()[0]
     for _ in range(2):
         try:
@@ -131,7 +135,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
 
 
 async def _check_size(router: Router, intent: Intent) -> None:
-    """Refuse values that are longer than the server takes. A longer value makes Redis close the connection."""
+    """Raise ``NotSupportedError`` if values exceed the server's size limits, which would close the connection."""
     config, record = intent.config, intent.largest_record
     count = config.integer("fieldcount")
     size = -(-record // count)

@@ -25,14 +25,17 @@ _PING = packed(("PING",))
 
 
 def check_login(command: bytes, reply: object) -> None:
-    """Raise the reply to a command of the login if it is an error. A user need not have the right to ``PING``."""
+    """Raise ``reply`` if a login command failed. A missing permission for ``PING`` is tolerated."""
     if isinstance(reply, hiredis.ReplyError) and not (command == _PING and str(reply).startswith("NOPERM")):
         raise reply
 
 
 class Connection(asyncio.Protocol):
-    """Sends commands to one server, and gives each caller its reply. The commands of one pass of the event loop are
-    sent together. An error of the server is a reply like any other: a ``ReplyError``."""
+    """A pipelined connection to one Redis server.
+
+    Commands from one iteration of the event loop are sent together. Error replies are returned as ``ReplyError``
+    objects, not raised.
+    """
 
     def __init__(self) -> None:
         self.is_open = True
@@ -55,7 +58,7 @@ class Connection(asyncio.Protocol):
         return asyncio.gather(*map(self.ask, commands))
 
     async def demand(self, *words: bytes | str | int) -> Any:
-        """Like ``ask``, but an error of the server is raised."""
+        """Send one command and return the reply. An error reply is raised."""
         reply = await self.ask(packed(words))
         if isinstance(reply, hiredis.ReplyError):
             raise reply
@@ -127,7 +130,10 @@ class RedisConnector(Connector[Connection]):
         return connection
 
     def login(self) -> list[bytes]:
-        """The first commands on a connection. ``PING`` fails without a login, and while the server loads its data."""
+        """Return the commands that initialise a connection.
+
+        The final ``PING`` fails if a login is missing, or while the server is loading its data.
+        """
         settings, commands = self._settings, []
         if settings.password:
             commands.append(packed(("AUTH", *filter(None, [settings.username]), settings.password)))

@@ -1,4 +1,4 @@
-"""The settings and counters of Redis."""
+"""Reads Redis's settings and ``INFO`` counters."""
 
 from __future__ import annotations
 
@@ -26,16 +26,17 @@ _COUNTERS: Table = {
     "eventloop_cycles": ("most_syncs", 1),
 }
 _NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
-"""Commands for the upkeep of servers, and those of which an operation needs a varying number."""
+"""Commands excluded from the request count: administrative ones, and those whose number per operation varies."""
 _NOT_TIMED = ("ping", "info", "config", "command", "cluster")
-"""We send these ourselves, around a phase."""
+"""Commands excluded from the timings, because ycsbpy itself sends them before and after a phase."""
 _ONE_OF_SEVERAL_S = 2.0
 _SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
 _PAUSES_SYNCS = "no-appendfsync-on-rewrite"
 
 
 class _Syncs(NamedTuple):
-    """Whether a write waits for a sync, and the settings that decide this. If it is not known, ``gap`` says why."""
+    """Whether writes wait for an fsync, and the settings that decide this. If ``waits`` is ``None``, ``gap`` gives the
+    reason."""
 
     waits: bool | None
     settings: Mapping[str, str]
@@ -43,14 +44,14 @@ class _Syncs(NamedTuple):
 
 
 class _Answers(NamedTuple):
-    """What one master has answered to ``INFO`` and ``CONFIG GET``. Both are empty if it has not answered."""
+    """One master's replies to ``INFO`` and ``CONFIG GET``. Both are empty if the master did not respond."""
 
     info: Mapping[str, str]
     settings: Mapping[str, str]
 
 
 async def info_of(router: Router, server: Server, *sections: str) -> dict[str, str]:
-    """The fields of ``INFO``; none if the server fails, or if a proxy or an ACL refuses it."""
+    """Fetch the fields of ``INFO``. The result is empty if the server fails, or a proxy or ACL rejects the command."""
     try:
         return info_fields(await router.demand(server, "INFO", *sections))
     except ClusterError:
@@ -58,7 +59,7 @@ async def info_of(router: Router, server: Server, *sections: str) -> dict[str, s
 
 
 async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False) -> Reading:
-    if not has_info:  # twemproxy would close the connection, which the notes need
+    if not has_info:  # twemproxy would close the metadata connection
         return Reading(gap=f"{EVERYTHING} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
     answers = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
@@ -87,8 +88,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
 
 
 async def _read_in_time(router: Router, server: Server) -> _Answers:
-    """Read a master, within a time limit if there are several. A master that hangs must not use up the time in which
-    the others can be read."""
+    """Read one master's info and settings. With several masters, a timeout keeps a hung one from blocking the rest."""
     try:
         async with asyncio.timeout(_ONE_OF_SEVERAL_S if len(router.masters()) > 1 else None):
             return await _read_one(router, server)
@@ -101,7 +101,7 @@ async def _read_one(router: Router, server: Server) -> _Answers:
     if not info:
         return _Answers({}, {})
     info |= await info_of(router, server, "debug")
-    for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, it takes only one
+    for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, one name per call
         try:
             answer = await router.demand(server, "CONFIG", "GET", name)
         except ClusterError:
@@ -152,7 +152,7 @@ def _other_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dic
 
 
 def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
-    """The settings of all masters. One in which they differ has a value such as ``always or no``."""
+    """Merge the settings of all masters. Differing values are joined, as in ``always or no``."""
     values: dict[str, set[str]] = {}
     for settings in masters:
         for name, value in settings.items():

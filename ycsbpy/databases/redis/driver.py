@@ -54,7 +54,7 @@ class RedisDriver(Driver):
         self._settings = RedisSettings.from_config(config)
         renewals = Renewals(WRONG_SERVER)
         self._router = Router(self._settings, renewals)
-        # A call that is given up closes its connection. The catalog's must not take operations with them.
+        # The catalog has separate connections: an abandoned call closes its connection, which must not fail operations.
         self._for_catalog = Router(replace(self._settings, pool_size=0), renewals)
         fields = Fields(config)
         self._catalog = RedisCatalog(self._for_catalog, config.text("keyprefix"))
@@ -86,7 +86,7 @@ class RedisDriver(Driver):
                 self._server = f"{product.title()} {version}"
 
     async def _explain_refused_login(self, error: ClusterError) -> None:
-        """Raise a better error if the address is not a master's."""
+        """After a failed login, raise a more specific error if the server is a Sentinel or a replica."""
         connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
         info = await info_without_login(connector)
         refuse_sentinel(connector.place, info)
@@ -122,7 +122,7 @@ class RedisDriver(Driver):
         return facts
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """The sessions of scenarios, on connections of the engine."""
+        """Return the session factory for scenarios, which uses the native engine's connections."""
         if self._sessions is None:
             self._sessions = RedisSessions(self._settings, self._router)
         return self._sessions
@@ -175,7 +175,7 @@ class RedisDriver(Driver):
         return [_result_of_delete(reply) for reply in await self._router.send_all(WRITES, commands)]
 
     async def _without_fields(self, key: bytes) -> Result:
-        """The result of a read that has found none of its fields."""
+        """Return an empty row if the key exists, otherwise ``MISSING``. Used when a read finds none of its fields."""
         reply = await self._router.send(READS, key, packed((b"EXISTS", key)))
         if type(reply) is Result:
             return reply

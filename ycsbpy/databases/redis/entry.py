@@ -1,4 +1,4 @@
-"""Redis's names and URLs."""
+"""Redis's entry in the driver registry, with its aliases and URL format."""
 
 from __future__ import annotations
 

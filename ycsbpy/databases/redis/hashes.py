@@ -1,7 +1,7 @@
-"""A record as a hash. The usual write is one ``HSET``, which answers how many of its fields are new.
+"""Stores each record as a Redis hash. A write is usually one ``HSET``, which returns the number of new fields.
 
-``HSET`` alone would keep the old fields of a record that an insert replaces, and would create a record that an update
-misses. Its answer shows when that may have happened, and further commands then put it right.
+``HSET`` alone has two flaws: an insert would keep the extra fields of the record that it replaces, and an update would
+create a missing record. The reply shows when either may have happened, and further commands then repair the record.
 """
 
 from __future__ import annotations
@@ -27,9 +27,12 @@ if TYPE_CHECKING:
 __all__ = ["Hashes", "from_pairs"]
 
 _CAREFUL_UPDATES = 1000
-"""After a miss, so many updates first ask whether their record exists. Readers could see what an update undoes."""
+"""The number of updates after a miss that first check whether their record exists.
+
+Without the check, readers could see an accidentally created record before it is deleted again.
+"""
 _UNDO_S = 0.2
-"""How long another client may need to undo its update of a missing record."""
+"""The time that another client may need to delete a record which its update created by accident."""
 _MOST_UNDOS = 3
 _MOST_DOUBTED = 10_000
 _PAUSE_S = 0.002
@@ -37,7 +40,7 @@ _NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be 
 
 
 def from_pairs(reply: list[bytes]) -> dict[str, bytes] | None:
-    """The reply of ``HGETALL``; ``None`` if a name is no text."""
+    """Convert an ``HGETALL`` reply to a dict. Return ``None`` if a field name is not UTF-8."""
     try:
         return dict(zip(map(bytes.decode, reply[::2]), reply[1::2], strict=True))
     except ValueError:
@@ -48,11 +51,11 @@ class Hashes(Layout):
     def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
         super().__init__(router, fields, names)
         self._expects_old = True
-        """Whether the last insert met a record. The next ones then ask for the names of its fields in the same trip."""
+        """Whether the last insert replaced a record. If so, the next inserts send ``HKEYS`` in the same round trip."""
         self._careful_updates = 0
         self._has_partial_records = False
         self._doubted_until: dict[bytes, float] = {}
-        """The keys for which an update was undone. Other clients may have made the same mistake."""
+        """The keys whose update was undone, with the time until which other clients may still be undoing theirs."""
 
     def read(self, key: bytes, fields: Sequence[str] | None) -> bytes:
         return packed((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
@@ -114,9 +117,11 @@ class Hashes(Layout):
         return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))
 
     async def _undo_if_missing(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Undo the updates that may have created a record. Each client deletes only the fields that it has added, so
-        the last one leaves nothing. If the record is still there, they are written again. Returns the results for the
-        keys whose updates have not succeeded."""
+        """Undo the updates that may have created a missing record. Return results only for unsuccessful updates.
+
+        Each client deletes only the fields that it added, so nothing is left after the last client. If the record still
+        exists, the fields are written again.
+        """
         ended: dict[bytes, Result] = {}
         for _ in range(_MOST_UNDOS):
             self._careful_updates = _CAREFUL_UPDATES
@@ -137,9 +142,11 @@ class Hashes(Layout):
         return ended
 
     async def _find_absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """The results for the keys that are not known to exist. A record that is not whole, or was just missing, may
-        consist of updates that other clients are about to undo. If a part stays, the table has such records, and nobody
-        waits again."""
+        """Check which records exist. Return ``MISSING`` or a failure for each key that is not known to exist.
+
+        An incomplete or recently missing record may consist of updates that other clients are about to undo, so it is
+        polled. If it stays incomplete, the table really has partial records, and later calls do not wait.
+        """
         ended: dict[bytes, Result] = {}
         deadline = monotonic() + _UNDO_S
         while True:
@@ -167,7 +174,7 @@ def _hset(write: Write) -> tuple[bytes, bytes]:
 
 
 def _added_fields(writes: Sequence[Write], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
-    """The fields that these writes have certainly added, with their last values. A batch can have a key twice."""
+    """Return the fields that the writes definitely created, with their last values. A batch can repeat a key."""
     by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
     for (key, values), reply in zip(writes, replies, strict=True):
         if type(reply) is not Result:

@@ -1,4 +1,4 @@
-"""How a record is stored under its key, as in go-ycsb: the commands, and what their replies mean."""
+"""The key names and the base class for storing records in Redis, compatible with go-ycsb."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["UNCONFIRMED", "Layout", "Write", "count_or_failure", "notes_key", "record_key"]
 
 Write = tuple[bytes, "Mapping[str, bytes]"]
-"""A stored key, and the values for it."""
+"""A Redis key and the field values to write to it."""
 
 UNCONFIRMED = Result(Outcome.UNKNOWN, error="bad_reply", detail="the reply does not confirm the write")
 
@@ -30,14 +30,15 @@ def notes_key(table: str) -> bytes:
 
 
 def count_or_failure(reply: Any) -> int | Result:
-    """Check the reply to a write that Redis confirms with a number. Others, such as ``QUEUED``, prove nothing."""
+    """Validate a write's integer reply. Failures pass through; other replies, such as ``QUEUED``, become unknown."""
     return reply if type(reply) in (int, Result) else UNCONFIRMED
 
 
 class Layout(ABC):
-    """One way to store a record in Redis: it makes the commands, and reads their replies.
+    """A way to store records in Redis. Subclasses build the commands and parse their replies.
 
-    ``names`` are those of the configured fields. A record that has them all is whole."""
+    ``names`` are the configured field names. A record that has all of them is complete.
+    """
 
     def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
         self._router = router
@@ -49,14 +50,15 @@ class Layout(ABC):
 
     @abstractmethod
     def result(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
-        """What the reply of ``read`` means. ``None`` if the record either lacks these fields or does not exist."""
+        """Parse the reply to a read. Return ``None`` if the reply cannot distinguish missing fields from a missing
+        record."""
 
     @abstractmethod
     async def insert(self, writes: Sequence[Write]) -> list[Result]: ...
 
     @abstractmethod
     async def update(self, writes: Sequence[Write]) -> list[Result]:
-        """Each write has at least one value."""
+        """Update existing records. Each write must have at least one value."""
 
     def _is_whole(self, values: Mapping[str, bytes]) -> bool:
         return values.keys() >= self._names

@@ -1,4 +1,4 @@
-"""go-ycsb's properties for Redis, and the settings that follow from them."""
+"""Defines the ``redis.*`` properties, most of them from go-ycsb, and parses them into settings."""
 
 from __future__ import annotations
 
@@ -120,14 +120,14 @@ class RedisSettings:
     password: str = field(repr=False)
     tls: TlsContext | None
     pool_size: int | None
-    """``None`` means a connection for each client, and 0 one for all."""
+    """The connections per server. ``None`` means one for each client, and 0 means one shared by all clients."""
     redirects: int
     dial_seconds: float
     call_seconds: float
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
-        """Raises ``PropertyError``."""
+        """Parse and validate the ``redis.*`` properties. Raises ``PropertyError``."""
         is_cluster, tls = config.text("redis.mode") == "cluster", _tls(config)
         if is_cluster and config.integer("redis.db"):
             raise config.error("redis.db", "a cluster has only the database 0")
@@ -158,14 +158,17 @@ class RedisSettings:
         )
 
     def connections_for(self, clients: int, masters: int) -> int:
-        """How many each master gets before a phase. In a large cluster, not all clients use the same one at once."""
+        """Return how many connections to open to each master before a phase.
+
+        In a large cluster, fewer than ``clients`` suffice, because the clients are spread over the masters.
+        """
         if self.pool_size is None:
             return min(clients, _SPARE_CONNECTIONS + math.ceil(3 * clients / masters))
         return max(1, min(clients, self.pool_size))
 
 
 def settings_without_effect(config: Config) -> Iterator[str]:
-    """A warning for each property that the user has set, and that another one overrules."""
+    """Yield a warning for each property that the user has set but another property overrides."""
     longest = max(_LIMITS, key=lambda name: go_seconds(config, name))
     limit_s = go_seconds(config, longest)
     for name in _LIMITS:

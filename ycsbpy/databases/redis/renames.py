@@ -1,4 +1,4 @@
-"""Keeps a scenario's set-up from renaming a user's key into a prefix of ``tables=``, where a drop would delete it."""
+"""Stops a scenario's setup from renaming an existing key into a declared table prefix, where a drop would delete it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ __all__ = ["RenameCheck"]
 
 
 class RenameCheck:
-    """Checks the commands of one function. The function may build a key under a temporary name and then rename it."""
+    """Rejects a ``RENAME`` that would move a user's existing key into one of the scenario's table prefixes.
+
+    One instance checks one scenario function. The function may rename keys that it has written itself.
+    """
 
     def __init__(self, rights: Rights) -> None:
         self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.names)

@@ -1,4 +1,4 @@
-"""Which commands of a scenario's load change nothing when ``--resume`` sends them a second time."""
+"""Decides which commands of a scenario's load are idempotent, so that ``--resume`` may send them again."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _SETTING = frozenset(
 
 
 def can_repeat(commands: CommandTable, arguments: Any) -> bool:
-    """Judge the arguments of ``db.command``: one command, or a list of them."""
+    """Return whether the command or pipeline in the arguments of ``db.command`` is idempotent."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
     return all(_can_repeat_command(commands, words) for words in pipeline)
 

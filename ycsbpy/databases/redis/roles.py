@@ -1,4 +1,4 @@
-"""Recognises an address that is a Sentinel's or a replica's, and names the master that the user has probably meant."""
+"""Detects when an address belongs to a Sentinel or a replica, and suggests the master instead."""
 
 from __future__ import annotations
 
@@ -23,15 +23,17 @@ _MOST_NAMED = 3
 
 
 def info_fields(reply: object) -> dict[str, str]:
-    """The fields of a reply to ``INFO``; none if it is an error."""
+    """Parse an ``INFO`` reply into fields. An error reply gives an empty dict."""
     if not isinstance(reply, bytes):
         return {}
     return dict(re.findall(r"^([\w|]+):(\S+)", reply.decode(errors="replace"), re.MULTILINE))
 
 
 async def info_without_login(connector: RedisConnector) -> dict[str, str]:
-    """Ask for ``INFO`` although the login has failed. A Sentinel refuses ``SELECT`` and the password of its masters,
-    but may still answer this."""
+    """Fetch ``INFO`` after a failed login.
+
+    A Sentinel rejects ``SELECT`` and its masters' password, but may still respond to ``INFO``.
+    """
     try:
         async with asyncio.timeout(connector.seconds):
             connection = await connector.dial()
@@ -45,14 +47,14 @@ async def info_without_login(connector: RedisConnector) -> dict[str, str]:
 
 
 def master_of(info: Mapping[str, str]) -> str:
-    """The address of a replica's master; empty for any other server."""
+    """Return the address of a replica's master, or an empty string if the server is not a replica."""
     if info.get("role") != "slave" or not info.get("master_port", "").isdecimal():
         return ""
     return printable(address_text(info.get("master_host", ""), int(info["master_port"])))
 
 
 def refuse_sentinel(place: str, info: Mapping[str, str]) -> None:
-    """Raises ``NotSupportedError`` if the server with this ``INFO`` is a Sentinel."""
+    """Raise ``NotSupportedError`` if the ``INFO`` fields show that the server is a Sentinel."""
     if "sentinel_masters" not in info:
         return
     masters = [

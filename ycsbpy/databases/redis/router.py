@@ -1,4 +1,4 @@
-"""Sends each command to the server that has its key. In a cluster, it follows slots that move and masters that fail."""
+"""Routes each Redis command to the server that owns its key, following slot migrations and failovers in a cluster."""
 
 from __future__ import annotations
 
@@ -29,21 +29,22 @@ __all__ = ["WRONG_SERVER", "Command", "Router", "Server", "named_address", "refu
 Server = Connections[Connection]
 
 Command = tuple[bytes, bytes]
-"""A key, and a packed command about it."""
+"""A routing key and a RESP-encoded command."""
 
 WRONG_SERVER = ("readonly", "masterdown")
-"""The errors of a replica."""
+"""The error codes which show that the server is a replica."""
 
 _SLOTS = 16384
 _REFRESH_PAUSE_S = 0.5
 _LEAST_CLIENTS = 8
-"""Outside of a phase, as in ``verify data``."""
+"""The number of clients assumed outside a phase, for example in ``verify data``."""
 _ASKING = packed(("ASKING",))
 _FAILURES = (ReplyError, Result)
 _REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
 _NODE = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
 _NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
-"""Errors of Redis itself. Others may come from a proxy that has lost the answer."""
+"""Matches errors from Redis itself, after which nothing was written. Others may come from a proxy that lost the
+reply."""
 _HINTS = {
     "MOVED": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "WRONGTYPE": "was the table loaded with another redis.datatype?",
@@ -51,14 +52,14 @@ _HINTS = {
 
 
 def slot_of(key: bytes) -> int:
-    """The slot of a key in a cluster. If the key has a tag in braces, only that counts."""
+    """Return a key's cluster hash slot. If the key has a hash tag in braces, only the tag is hashed."""
     if (begin := key.find(b"{") + 1) and (end := key.find(b"}", begin)) > begin:
         key = key[begin:end]
     return crc_hqx(key, 0) % _SLOTS
 
 
 def named_address(text: str, by: Address) -> Address | None:
-    """The node that another one names as ``HOST:PORT``. One without a host is on the same machine."""
+    """Parse a ``HOST:PORT`` from a node's reply, or return ``None``. An empty host means the replying node's host."""
     node = _NODE.fullmatch(text)
     if node is None or int(node["port"]) >= 2**16:
         return None
@@ -79,12 +80,14 @@ def refusal(error: Exception) -> Result | None:
 class Redirect(NamedTuple):
     server: Server
     needs_asking: bool
-    """Whether the slot is still moving there, so that ``ASKING`` must come before the command."""
+    """Whether ``ASKING`` must precede the command, because the slot is still migrating."""
 
 
 class Router:
-    """Knows the master of each slot, and keeps the connections to all servers. ``send`` and ``send_all`` return a reply
-    of the server, or the ``Result`` of a failure."""
+    """Routes commands to the master of each hash slot, and owns the connections to all servers.
+
+    ``send`` and ``send_all`` return the server's reply, or a ``Result`` on failure.
+    """
 
     def __init__(self, settings: RedisSettings, renewals: Renewals) -> None:
         self.renewals = renewals
@@ -97,7 +100,7 @@ class Router:
         self._refreshing: asyncio.Task[None] | None = None
 
     async def open(self) -> None:
-        """Raises ``ClusterError``."""
+        """Discover the masters and connect to them. Raises ``ClusterError``."""
         if self._settings.is_cluster:
             await self._read_slots()
         for master in self.masters():
@@ -124,7 +127,7 @@ class Router:
             server.close()
 
     def retire_connections(self) -> None:
-        """Let the next call to each master connect again."""
+        """Close the idle connections, so that the next call to each master reconnects."""
         for master in self.masters():
             while (connection := master.take_idle()) is not None:
                 master.retire(connection)
@@ -137,14 +140,14 @@ class Router:
         return list(dict.fromkeys(self._owners))
 
     def ranges(self) -> Iterator[tuple[int, int, Address]]:
-        """The first slot of each range, its end, and its master."""
+        """Yield the first slot, the exclusive end and the master's address for each range of hash slots."""
         end = 0
         for master, slots in groupby(self._owners):
             first, end = end, end + len(list(slots))
             yield first, end, _address_of(master)
 
     async def demand(self, server: Server, *words: bytes | str | int) -> Any:
-        """A command without a key, for one server. Raises ``ClusterError``."""
+        """Send a keyless command to one server and return the reply. Raises ``ClusterError``."""
         return await self._calls.ask(server, Connection.demand, *words)
 
     async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
@@ -155,7 +158,7 @@ class Router:
         return reply
 
     async def send_all(self, if_lost: Outcome, commands: Sequence[Command]) -> list[Any]:
-        """One pipeline for each server. Commands about the same key keep their order."""
+        """Send commands in one pipeline per server. Commands for the same key keep their order."""
         if len(commands) == 1:
             return [await self.send(if_lost, *commands[0])]
         replies: list[Any] = [None] * len(commands)
@@ -181,7 +184,8 @@ class Router:
         return self._owners[slot_of(key) if self._settings.is_cluster else 0]
 
     def redirect(self, server: Server, reply: object) -> Redirect | None:
-        """Where a reply of this server sends a command; ``None`` for any other reply. A moved slot is noted."""
+        """Parse a ``MOVED`` or ``ASK`` reply, or return ``None`` for other replies. ``MOVED`` also updates the slot
+        map."""
         if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
             return None
         address, slot = named_address(redirect["node"], _address_of(server)), int(redirect["slot"])
@@ -195,7 +199,7 @@ class Router:
         return Redirect(target, needs_asking=redirect["kind"] == "ASK")
 
     def suspect_failover(self) -> None:
-        """A node has not answered, so a replica may have taken over."""
+        """Refresh a cluster's slot map after a node failed to respond, because a replica may have taken over."""
         if self._settings.is_cluster:
             self.refresh_soon()
 
@@ -208,13 +212,12 @@ class Router:
         return self._servers[address]
 
     def _named_by(self, server: Server, host: str, port: int) -> Server:
-        """A node that another one names. One without a host is on the same machine."""
+        """Return the node at an address that ``server`` reported. An empty host means the host of ``server``."""
         own_host, _ = _address_of(server)
         return self._server((host or own_host, port))
 
     async def _follow_redirects(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
-        """Send a command on to the node that a reply names. A node that redirects a command has not executed it, so it
-        can be sent again."""
+        """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""
         _, data = command
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
             if (redirect := self.redirect(server, reply)) is None:
@@ -232,10 +235,10 @@ class Router:
         return reply
 
     def refresh_soon(self, then: Callable[[], None] = lambda: None) -> None:
-        """Read the slots again, unless that has just been done."""
+        """Reload the slot map in the background, unless it was just reloaded."""
 
         async def refresh() -> None:
-            with suppress(ClusterError):  # the next failure asks again
+            with suppress(ClusterError):  # the next failure triggers another refresh
                 owners = list(self._owners)
                 await self._read_slots()
                 if self._owners != owners:
@@ -247,7 +250,10 @@ class Router:
             self._refreshing = asyncio.create_task(refresh())
 
     async def _read_slots(self) -> None:
-        """Ask the known nodes in turn, the connected ones first. Raises the ``ClusterError`` of the first one."""
+        """Load the slot map from the first node that provides it, trying connected nodes first.
+
+        If all nodes fail, raise the first ``ClusterError``.
+        """
         errors = []
         for server in sorted(self._servers.values(), key=_is_unconnected):
             try:

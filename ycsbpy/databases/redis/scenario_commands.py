@@ -1,6 +1,6 @@
-"""What ycsbpy must know about a user's command: its name, its key, whether it writes, and whether it is allowed.
+"""Analyses a scenario's Redis commands: their names, their keys, whether they write, and whether they are allowed.
 
-The server's answer to ``COMMAND`` says most of this, also for the commands of modules.
+Most of this comes from the server's reply to ``COMMAND``, which also covers the commands of modules.
 """
 
 from __future__ import annotations
@@ -30,17 +30,17 @@ ATOMIC_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI"
 _SCRIPTS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO")
 _WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
 _STREAM_READS = ("XREAD", "XREADGROUP")
-"""They block only with the option ``BLOCK``."""
+"""The stream reads, which block only with the option ``BLOCK``."""
 _POSITIONS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
-"""For these reads, 0 is something that was found."""
+"""Reads that return a position, so that a reply of 0 is a hit."""
 _CHANGE_NOTHING = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
     | {"CLIENT ID", "CLIENT INFO", "CLIENT LIST", "CLUSTER INFO", "CLUSTER KEYSLOT", "MEMORY STATS", "SLOWLOG GET"}
 )
-"""Redis marks a command as read-only only if it reads keys."""
+"""Commands that change nothing but lack Redis's ``readonly`` flag, which only commands that read keys have."""
 _USUAL_READS = """GET MGET STRLEN EXISTS TYPE TTL PTTL SCAN DBSIZE HGET HMGET HGETALL HLEN HSCAN LRANGE LLEN SMEMBERS
     SISMEMBER SCARD SSCAN ZRANGE ZREVRANGE ZRANGEBYSCORE ZSCORE ZRANK ZREVRANK ZCARD ZCOUNT ZSCAN XRANGE XLEN""".split()  # noqa: SIM905  shorter
-"""For a proxy, or a user who has no right to ``COMMAND``."""
+"""Common read commands. Used when ``COMMAND`` is unavailable because of a proxy or an ACL."""
 
 _BLOCKING = {
     **{f"B{name}": f"write {name}" for name in ("LPOP", "RPOP", "LMPOP", "LMOVE", "RPOPLPUSH", "ZPOPMIN", "ZPOPMAX")},
@@ -63,16 +63,16 @@ _CHANGE_THE_CONNECTION = {
 
 @dataclass(frozen=True, slots=True)
 class CommandInfo:
-    """What is known about one command of Redis, whatever its arguments are."""
+    """The properties of a Redis command that do not depend on its arguments."""
 
     name: str
-    """In capitals, and with its subcommand, such as ``SCRIPT LOAD``."""
+    """The uppercase command name, including any subcommand, such as ``SCRIPT LOAD``."""
     only_reads: bool = False
     blocks: bool = False
     key_place: int = 0
-    """The place of its first key among its words; 0 if it has none, or if that follows the ``key_mark``."""
+    """The argument index of the first key. 0 if there is no key, or if the key follows ``key_mark``."""
     key_count_place: int = 0
-    """The place of the word that says how many keys follow, as in ``EVAL``; 0 if there is none."""
+    """The argument index of ``numkeys``, as in ``EVAL``. 0 if there is no such argument."""
     key_mark: bytes = b""
 
     @property
@@ -81,11 +81,11 @@ class CommandInfo:
 
     @property
     def is_known_by_first_word(self) -> bool:
-        """Whether its further words cannot make it another command, or one that is refused."""
+        """Whether the name alone identifies the command, with no subcommand or forbidden option to check."""
         return " " not in self.name and self.name not in (*_WITH_SUBCOMMANDS, *_STREAM_READS)
 
     def has_found(self, reply: object) -> bool:
-        """Whether the reply to a read shows that its key, field or member exists. ``TTL`` denies that with -2."""
+        """Return whether a read's reply shows that the key, field or member exists. ``TTL`` returns -2 for a miss."""
         if type(reply) is bytes:
             return True
         if type(reply) is list:
@@ -93,7 +93,7 @@ class CommandInfo:
         return reply is not None and (reply not in (0, -2) or self.name in _POSITIONS)
 
     def key_of(self, words: Words) -> bytes | None:
-        """The first key, which decides about the node of a cluster."""
+        """Return the command's first key, which selects the cluster node."""
         place = self.key_place
         if self.key_mark:
             capitals = [command_word(word).upper() for word in words]
@@ -106,7 +106,7 @@ class CommandInfo:
 
 
 class CommandTable:
-    """The commands of the server. Until ``read`` has an answer, each one but the usual reads counts as a write."""
+    """The server's command descriptions from ``COMMAND``. Without them, all but the common reads count as writes."""
 
     def __init__(self) -> None:
         self.was_read = False
@@ -115,20 +115,19 @@ class CommandTable:
 
     @property
     def is_of_server(self) -> bool:
-        """Whether the server has listed its commands, as a proxy does not."""
+        """Whether the server has listed its commands. Proxies do not."""
         return bool(self._infos)
 
     async def read(self, masters: Sequence[Server]) -> None:
-        """Ask the masters in turn, until one lists its commands."""
+        """Load the table from the first master that responds to ``COMMAND``."""
         for master in masters:
             if not self._infos:
-                with suppress(AttributeError, IndexError, KeyError, TypeError, ValueError):  # it has another form
+                with suppress(AttributeError, IndexError, KeyError, TypeError, ValueError):  # unexpected reply format
                     self._add(await _listed_commands(master))
         self.was_read = True
 
     def find(self, words: Words) -> CommandInfo:
-        """Look up a command. Raises ``UsageError`` for a command that would harm the connection, which all clients
-        share."""
+        """Look up a command. Raises ``UsageError`` if it would block or change the connection, which clients share."""
         name = _name(words[0])
         if " " in name:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')
@@ -136,7 +135,7 @@ class CommandTable:
             name = f"{name} {_name(words[1])}"
         info = self._infos.get(name) or _guess_info(name)
         _check_harmless(info, words)
-        if name in self._with_subcommands:  # the subcommand is missing, which the server will say
+        if name in self._with_subcommands:  # the server will report the missing subcommand
             return replace(info, name=f"{name} …")
         return info
 
@@ -157,7 +156,7 @@ class CommandTable:
 
 
 def check_call(arguments: Words) -> None:
-    """Raise what ``db.command`` would raise on any server for these arguments. This is for dry runs."""
+    """Validate the arguments of ``db.command`` without a server, for dry runs."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
     for words in pipeline:
         check_words(words)
@@ -166,7 +165,7 @@ def check_call(arguments: Words) -> None:
 
 
 def check_words(words: object) -> None:
-    """Raise ``UsageError`` unless this has the form of a command."""
+    """Raise ``UsageError`` unless the command is a non-empty tuple or list."""
     if not isinstance(words, (tuple, list)):
         raise UsageError(
             'a list is a pipeline of commands, such as [("GET", key), ("TTL", key)]; for one command, write '
@@ -177,14 +176,14 @@ def check_words(words: object) -> None:
 
 
 def check_multi(names: Sequence[str]) -> None:
-    """Raise ``UsageError`` unless each ``MULTI`` has its ``EXEC``. The commands of other clients would be queued."""
+    """Raise ``UsageError`` unless each ``MULTI`` has an ``EXEC``. An open one would queue other clients' commands."""
     marks = [name for name in names if name in ("MULTI", "EXEC")]
     if marks != ["MULTI", "EXEC"] * (len(marks) // 2):
         raise NotSupportedError(f"MULTI and EXEC must be in one call, as clients share a connection; {ATOMIC_ADVICE}")
 
 
 async def _listed_commands(server: Server) -> Sequence[Any]:
-    """The answer to ``COMMAND``, or nothing. It has a connection of its own, because twemproxy closes that."""
+    """Fetch the reply to ``COMMAND``, or an empty list. Uses a separate connection, because twemproxy closes it."""
     with suppress(ClusterError, OSError, ReplyError):
         connection = await server.connector.connected()
         try:
@@ -217,8 +216,7 @@ def _name(word: object) -> str:
 
 
 def _guess_info(name: str) -> CommandInfo:
-    """Describe a command that the server has not listed. If the guess of the key is wrong, the cluster redirects the
-    command."""
+    """Guess the properties of a command that the server has not listed. A wrong key only costs a cluster redirect."""
     if name in _SCRIPTS:
         return CommandInfo(name, only_reads=name.endswith("_RO"), key_place=3, key_count_place=2)
     if name in _CHANGE_NOTHING:

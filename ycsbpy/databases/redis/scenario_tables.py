@@ -1,4 +1,4 @@
-"""The ``tables`` of a scenario on Redis are prefixes of keys. One exists while a key begins with it."""
+"""Manages a scenario's ``tables`` on Redis. A table is a key prefix, and exists while any key has that prefix."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class RedisPrefixes(OwnTables):
         return partial(can_repeat, await self._catalog.commands())
 
     async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
-        """The keys with a prefix. A short one such as ``y`` does not get the notes of ycsbpy."""
+        """Yield pages of the keys with a prefix. Skips ycsbpy's metadata, which a prefix such as ``y`` would match."""
         prefix = name.encode(errors="surrogateescape")
         if prefix.startswith(_NOTES):
             raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its metadata there")

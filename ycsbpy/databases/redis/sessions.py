@@ -1,8 +1,8 @@
-"""The commands of a scenario on Redis.
+"""Sends a scenario's commands to Redis.
 
-All clients share a connection to each server, and the commands of one call are never mixed with others on it. In a
-cluster, a pipeline is divided into parts, which go to the masters of their keys. Only what a node has redirected or
-postponed (``TRYAGAIN``) is sent twice.
+All clients share a connection to each server, and the commands of one call are never interleaved with others. In a
+cluster, a pipeline is split into parts, which go to the masters of their keys. A part is resent only after a redirect
+or ``TRYAGAIN``.
 """
 
 from __future__ import annotations
@@ -42,25 +42,26 @@ NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=
 _MOST_KNOWN = 1000
 _ASKING = packed_command(["ASKING"])
 _POSTPONED = "TRYAGAIN Multiple keys request during rehashing of slot"
-"""A node says this before it executes a command. A script that has written something can give other such errors."""
+"""The exact ``TRYAGAIN`` error that a node returns before executing a command. Other ``TRYAGAIN`` errors can come from
+a script that has already written."""
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.001, 0.1
 _FOR_ALL_MASTERS = frozenset(
     {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
     | {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH"}
 )
-"""One node of a cluster would do only its share of these."""
+"""Commands that go to every master of a cluster, because each node applies them only to itself."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Command:
-    """A command, whatever its keys and values are."""
+    """A type of command, such as ``GET``, with its statistics."""
 
     info: CommandInfo
     counts: Statement
     writes: int
-    """1 if it may write, else 0."""
+    """1 if the command may write, otherwise 0."""
     reads_key: bool
-    """Whether its reply is a hit or a miss. That of a script is neither."""
+    """Whether replies are counted as key hits or misses. False for scripts."""
 
     def count_success(self, reply: object, ns: int) -> None:
         self.counts.note(ns, False)
@@ -78,11 +79,11 @@ class _Part:
     commands: Sequence[_Command]
     data: bytes
     key: bytes = b""
-    """In a pipeline for a cluster, one of its keys."""
+    """The key by which this part of a pipeline is routed in a cluster."""
 
 
 class RedisSessions(Sessions):
-    """What the operations of a scenario share: the connections, and what is known about their commands."""
+    """Creates the sessions of a scenario on Redis, and holds their shared connections and command cache."""
 
     def __init__(self, settings: RedisSettings, router: Router) -> None:
         self.router, self.table = router, CommandTable()
@@ -90,14 +91,14 @@ class RedisSessions(Sessions):
         self.seconds = self.connect_seconds = settings.call_seconds
         self.statements = StatementTally()
         self.known: dict[object, _Command] = {}
-        """The commands that need no further look, by their first word as the user has written it."""
+        """The cache of validated commands, keyed by the name as the user wrote it."""
         self.known_marks: dict[object, _Command] = {}
-        """The same for ``MULTI`` and ``EXEC``, which are right only in a pipeline and without further words."""
+        """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
         self._most_lanes = settings.pool_size or 1
         self.lanes = [Lane(router, self.seconds)]
         self._turns = itertools.count()
         self.free_lanes: list[Lane] = []
-        """With ``redis.pool_size``: those that no operation uses."""
+        """The connection sets that no operation is using. Only filled with ``redis.pool_size``."""
         self._unmeasured_lane = Lane(router, max(self.seconds, UNMEASURED_S))
         self.only_reads = False
         self.rename_check: RenameCheck | None = None
@@ -136,7 +137,7 @@ class RedisSessions(Sessions):
             lane.close()
 
     def find(self, words: Words) -> _Command:
-        """Look up a command that is not among the ``known`` ones. Raises ``UsageError`` if it is not allowed."""
+        """Look up and validate a command that is not cached. Raises ``UsageError`` if it is not allowed."""
         info = self.table.find(words)
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
@@ -149,7 +150,7 @@ class RedisSessions(Sessions):
             self.rename_check.check(info, words)
         elif (
             len(self.known) < _MOST_KNOWN
-            and command.counts.count >= PLACED_CALLS  # other lines may send it too
+            and command.counts.count >= PLACED_CALLS  # other source lines may send it too
             and info.is_known_by_first_word
             and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
         ):
@@ -163,11 +164,13 @@ class RedisSession(Session):
     def __init__(self, sessions: RedisSessions, lane: Lane, *, is_its_own: bool) -> None:
         self._sessions, self._lane, self._has_own_lane = sessions, lane, is_its_own
         self._writes = 0
-        """The commands that may have written something."""
+        """The number of commands that may have written something."""
 
     async def command(self, words: Words) -> Any:
-        """Send a command or a pipeline, and return the reply. One command that succeeds on an open connection is the
-        usual call, so this does all of it."""
+        """Send a command or a pipeline, and return the reply.
+
+        The common case, one cached command that succeeds on an open connection, is handled inline.
+        """
         sessions = self._sessions
         command = sessions.known.get(words[0]) if words and type(words[0]) in (str, bytes) else None
         if command is None:
@@ -183,7 +186,7 @@ class RedisSession(Session):
         try:
             [reply] = await exchange
         except StatementError:
-            pass  # _collect gets it again
+            pass  # `_collect` handles the error
         else:
             if not exchange.has_errors:
                 command.count_success(reply, monotonic_ns() - began_ns)
@@ -194,7 +197,7 @@ class RedisSession(Session):
         return reply
 
     async def _rare_call(self, words: Words) -> Any:
-        """A pipeline, or a command that must be looked up, needs a connection, or goes to all masters."""
+        """Send a pipeline, or a command that is not cached, needs a new connection, or goes to all masters."""
         sessions = self._sessions
         if not sessions.table.was_read:
             await sessions.table.read(sessions.router.masters())
@@ -219,7 +222,7 @@ class RedisSession(Session):
     def _refuse_keys(self) -> NotSupportedError:
         return NotSupportedError('Redis has no key-value API; write db.command("GET", key) and the like')
 
-    # -- where commands go
+    # -- routing
 
     def _parts_of(self, pipeline: Sequence[Any]) -> list[_Part]:
         sessions = self._sessions
@@ -245,7 +248,7 @@ class RedisSession(Session):
         return parts
 
     async def _on_all_masters(self, command: _Command, words: Words) -> Any:
-        """Send a command to each master of a cluster. The answer is what a single server would give."""
+        """Send a command to each master of a cluster, and merge the replies as if from a single server."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
             return await self._scan(command, words, masters)
@@ -255,8 +258,8 @@ class RedisSession(Session):
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
     async def _scan(self, command: _Command, words: Words, masters: Sequence[Server]) -> Any:
-        """Let ``SCAN`` visit all masters of a cluster in turn. The user's cursor holds the number of a master, and that
-        master's own cursor."""
+        """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
+        cursor."""
         if len(words) < 2 or not command_word(words[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(command_word(words[1])), len(masters))
@@ -269,7 +272,7 @@ class RedisSession(Session):
     # -- sending
 
     async def _perform(self, parts: Sequence[_Part]) -> list[Any]:
-        """Return the replies of all commands, or raise the first failure."""
+        """Send the parts of a pipeline. Return the replies of all commands, or raise the first failure."""
         began_ns = monotonic_ns()
         channels = []
         for part in parts:  # nothing is sent before all servers are reached
@@ -282,7 +285,7 @@ class RedisSession(Session):
         return await self._collect(parts, exchanges, began_ns)
 
     async def _collect(self, parts: Sequence[_Part], exchanges: Sequence[Exchange], began_ns: int) -> list[Any]:
-        """Wait for the parts that were sent, follow their redirects, and count their commands."""
+        """Await the replies to a pipeline's parts, follow redirects, and record statistics."""
         replies: list[Any] = []
         failures: list[StatementError] = []
         for part, exchange in zip(parts, exchanges, strict=True):
@@ -313,14 +316,16 @@ class RedisSession(Session):
             raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
 
     def _note_loss(self, part: _Part, error: StatementError) -> list[Any]:
-        """Return the error in the place of each reply."""
+        """Handle a lost connection, and return ``error`` as the reply to each command."""
         self._lane[part.server].take_idle()  # counts the lost connection, also if no further call needs one
         self._sessions.router.suspect_failover()
         return [error] * len(part.commands)
 
     async def _follow_redirects(self, part: _Part, replies: list[Any]) -> list[Any]:
-        """Send a part on to the node that its replies name. A node that redirects a command has not executed it, nor
-        any other of its ``MULTI``."""
+        """Resend part of a pipeline until it is no longer redirected.
+
+        A node that redirects a command has executed neither that command nor any other in the same ``MULTI``.
+        """
         sessions = self._sessions
         for _ in range(sessions.redirects if sessions.is_cluster else 0):
             redirect = sessions.router.redirect(part.server, _first_error(replies)) if _was_skipped(replies) else None
@@ -331,8 +336,10 @@ class RedisSession(Session):
         return replies
 
     async def _repeat_postponed(self, part: _Part, replies: list[Any], began_ns: int) -> list[Any]:
-        """Send a part again until all of its keys are on one node, or the time of a call is over. A node that is still
-        importing the slot redirects the part to the slot's owner, so it does not matter which node has postponed it."""
+        """Retry after ``TRYAGAIN`` until all keys are on one node, or the call times out.
+
+        A node that is still importing the slot redirects to the slot's owner, so the retry can go to either node.
+        """
         end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _FIRST_PAUSE_S
         while _is_postponed(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
             await asyncio.sleep(pause_s)
@@ -350,7 +357,7 @@ class RedisSession(Session):
         return list(answer[len(first) :])
 
     def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
-        """Count the commands that have failed. Return their failures, each cause before its consequences."""
+        """Count the failed commands and return their errors, with ``EXECABORT`` errors last."""
         sessions, failures = self._sessions, []
         results = _with_results_of_exec([command.info.name for command in part.commands], replies)
         for command, result in zip(part.commands, results, strict=True):
@@ -359,7 +366,7 @@ class RedisSession(Session):
             failure = failure_of(command.info, error, is_from_redis=sessions.table.is_of_server)
             failures.append(failure)
             command.counts.failed += 1
-            if failure.result.outcome is Outcome.FAILED and error is result:  # else it has done the rest of its work
+            if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
                 self._writes -= command.writes
             if (refused := refusal(error)) is not None and sessions.router.renewals.is_sign(refused):
                 sessions.router.renewals.note_sign(part.server.connector.place, refused.detail)
@@ -367,7 +374,7 @@ class RedisSession(Session):
 
 
 def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
-    """Count the commands of a call. They share its time."""
+    """Record statistics for a pipeline's commands, dividing the elapsed time evenly among them."""
     each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
         writer = None
@@ -384,7 +391,7 @@ def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_faile
 
 
 def _was_skipped(replies: Sequence[Any]) -> bool:
-    """Whether the node has answered one command, or a whole ``MULTI``, with an error."""
+    """Return whether the node rejected a single command, or an entire ``MULTI`` block."""
     return isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
 
 
@@ -393,12 +400,12 @@ def _is_postponed(replies: Sequence[Any]) -> bool:
 
 
 def _is_last_of_its_slot(part: _Part, parts: Sequence[_Part]) -> bool:
-    """A later part may have used the same keys meanwhile. To repeat this part would then change their order."""
+    """Return whether no later part of the pipeline uses the same slot. Otherwise a retry could reorder commands."""
     return part is next(other for other in reversed(parts) if slot_of(other.key) == slot_of(part.key))
 
 
 def _units(names: Sequence[str]) -> Iterator[slice]:
-    """The parts of a pipeline that cannot be divided: one command, or all from ``MULTI`` to ``EXEC``."""
+    """Yield the indivisible slices of a pipeline: single commands, and blocks from ``MULTI`` to ``EXEC``."""
     first = 0
     while first < len(names):
         last = names.index("EXEC", first) if names[first] == "MULTI" else first
@@ -407,7 +414,7 @@ def _units(names: Sequence[str]) -> Iterator[slice]:
 
 
 def _common_key(keys: Sequence[bytes | None]) -> bytes:
-    """One of the keys of a unit, which must be in the same slot."""
+    """Return the routing key for a group of commands. Raises ``UsageError`` if the keys are in different slots."""
     present = [key for key in keys if key is not None]
     if len(present) > 1 and len(set(map(slot_of, present))) > 1:
         raise UsageError("in a cluster, the keys from MULTI to EXEC need the same tag in braces, as in {user7}:name")
@@ -415,7 +422,7 @@ def _common_key(keys: Sequence[bytes | None]) -> bytes:
 
 
 def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
-    """The replies, with what has become of each queued command in the place of its ``QUEUED``."""
+    """Return the replies with each ``QUEUED`` replaced by that command's result from ``EXEC``."""
     results = list(replies)
     for unit in _units(names):
         queued = [place for place in range(unit.start + 1, unit.stop - 1) if replies[place] == b"QUEUED"]

@@ -1,4 +1,4 @@
-"""A record as a string with a JSON object. An update reads it and writes it back, unless it has all fields."""
+"""Stores each record as a JSON string. An update reads the record first, unless it replaces all fields."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Strings(Layout):
         for key, values in writes:
             text = _changed_record(stored[key], values) if key in stored else to_json(values)
             if key in stored:
-                stored[key] = text  # a later write of the batch keeps this one
+                stored[key] = text  # later writes in the batch build on this one
             texts.append((key, text))
         commands = [(key, packed((b"SET", key, text, b"XX"))) for key, text in texts if isinstance(text, bytes)]
         results = (_result_of_set(reply, MISSING) for reply in await self._router.send_all(WRITES, commands))
@@ -45,7 +45,7 @@ class Strings(Layout):
 
 
 def _result_of_set(reply: object, if_nil: Result) -> Result:
-    """The result of a ``SET``."""
+    """Convert the reply to ``SET`` to a ``Result``."""
     if reply == b"OK":
         return DONE
     if reply is None:

@@ -1,4 +1,4 @@
-"""Reads the counters of Redis around a phase, and says what missing records have cost."""
+"""Reads Redis's counters before and after a phase, and warns if missing records slowed the updates."""
 
 from __future__ import annotations
 

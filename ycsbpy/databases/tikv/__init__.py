@@ -1,1 +1,1 @@
-"""TiKV: the client of PD and the stores, the three drivers, and TiKV's side of a job (``database``)."""
+"""TiKV support: the PD and store clients, the three drivers, and the TiKV-specific steps of a job."""

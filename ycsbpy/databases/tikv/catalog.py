@@ -1,4 +1,4 @@
-"""The tables in TiKV. A table is a prefix of keys, and the notes about it are records of the table ``NOTES``."""
+"""Manages tables in TiKV. A table is a key prefix, and its metadata is stored as records in ``NOTES``."""
 
 from __future__ import annotations
 
@@ -35,8 +35,11 @@ if TYPE_CHECKING:
 __all__ = ["NOTES", "TikvCatalog"]
 
 NOTES = "ycsbpy.tables"
-"""The key of a table's description is the table's name. ``TABLE/load-…`` is the progress of a load, and ``TABLE:NAME``
-any other note. Names of tables have no colon."""
+"""The table that stores the metadata of all other tables.
+
+The key ``TABLE`` holds the manifest, ``TABLE/load-…`` a load's checkpoint, and ``TABLE:NAME`` any other entry. Table
+names contain no colon.
+"""
 
 _PROGRESS = re.compile(r"load-[0-9a-f]{16}")
 _PAGE = 64
@@ -45,8 +48,10 @@ _ROWS = RowCodec(["first"], any_names=True)
 
 
 class TikvCatalog(Catalog):
-    """The tables and notes in TiKV, through any of its drivers. If the scans of the driver return no keys, only the
-    notes with the ``known`` names are found."""
+    """Manages tables and their metadata through any TiKV driver.
+
+    If the driver's scans return no keys, only the metadata entries that ``known`` names are found.
+    """
 
     def __init__(self, driver: Driver | SyncDriver, config: Config, known: Callable[[], Sequence[str]] = tuple) -> None:
         self._driver = driver
@@ -88,7 +93,8 @@ class TikvCatalog(Catalog):
         self._require_answer(await self._call(self._driver.delete, NOTES, _key(table, name)))
 
     async def forget(self, table: str) -> None:
-        """Ranges are deleted, because a transaction's delete would leave versions behind."""
+        """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
+        behind."""
         skip, description = len(NOTES) + 1, _note_key(table)
 
         async def notes(found: list[bytes]) -> list[bytes]:
@@ -134,10 +140,11 @@ class TikvCatalog(Catalog):
         return answer
 
     def _require_answer(self, result: Result) -> Result:
-        """Raise ``ClusterError`` if a call failed: that must not look like a missing record."""
+        """Return ``result``, or raise ``ClusterError`` if the call failed, so that it is not taken for a missing
+        record."""
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
-        # With API V2, the driver opens with V1 for a table whose name begins like the keys of TiDB.
+        # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
         check_api_version(Failure(result.error, Proof.NOTHING, result.detail), self._settings())
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
@@ -149,7 +156,10 @@ class TikvCatalog(Catalog):
 
 
 async def _check_other_kind(table: str, tikv: TikvSettings, prefix: bytes) -> None:
-    """Raise ``PropertyError`` if the table has data of the other kind. Not every cluster allows both."""
+    """Raise ``PropertyError`` if the table has raw data in txn mode, or the reverse.
+
+    Errors are ignored, because not every cluster allows both modes.
+    """
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):
         async with keys_of(replace(tikv, type=other, cf="default")) as keys:
@@ -177,7 +187,7 @@ def _key(table: str, name: str) -> bytes:
 
 
 def _name(table: str, key: bytes) -> str:
-    """The name of the note with this key; empty if it is about another table, or is the description."""
+    """Return the name of the metadata entry with this key. The name is empty for the manifest and for other tables."""
     name = key[len(_bytes(table)) + 1 :].decode(errors="replace")
     return name if _key(table, name) == key else ""
 
@@ -187,8 +197,11 @@ def _text(row: Row | None) -> str:
 
 
 def _row(value: bytes, first_field: str) -> Row | None:
-    """A row that stands for a stored value; ``None`` if the value is no row. The layout proves a row, because its
-    columns have no names. But an empty row is one zero byte, which an application's value may be too."""
+    """Return a placeholder row if ``value`` has ycsbpy's row encoding, otherwise ``None``.
+
+    Only the encoding can be checked, because columns have no names. An empty row does not count: it is one zero byte,
+    which could also be an application's value.
+    """
     try:
         _ROWS.decode(value)
     except ValueError:

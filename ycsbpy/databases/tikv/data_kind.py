@@ -1,7 +1,7 @@
-"""Refuses a table that has data of the other kind: raw data for transactions, or the other way round.
+"""Rejects transactions on a table with raw data, and raw access to a table with transactional data.
 
-Neither kind sees the other in a cluster with API V1, so a command would find no record, or write a second set of them.
-API V2 keeps the two apart by prefixes.
+With API V1, neither mode sees the other's data, so a command would find no records or write a second set. API V2
+separates the two modes by key prefixes.
 """
 
 from __future__ import annotations
@@ -23,8 +23,10 @@ _TIMESTAMP_BYTES = 8
 
 
 async def check_data_kind(calls: RawCalls, table: str, deadline: float, *, is_txn: bool) -> None:
-    """Raise ``PropertyError`` if the first Region of the table shows data of the other kind. ``calls`` must use API V1
-    and the default column family. If the store does not answer, the table is accepted."""
+    """Raise ``PropertyError`` if the table's first Region has raw data in txn mode, or the reverse.
+
+    ``calls`` must use API V1 and the default column family. If the store does not respond, the table is accepted.
+    """
     start, end = table_range(table, b"")
     try:
         if is_txn:
@@ -38,7 +40,7 @@ async def check_data_kind(calls: RawCalls, table: str, deadline: float, *, is_tx
 
 
 def other_kind(table: str, kind: str) -> PropertyError:
-    """The error for a table that has data of this kind."""
+    """Build the error for a table whose data mode, ``raw`` or ``txn``, differs from ``tikv.type``."""
     how = "with" if kind == "txn" else "without"
     reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={kind} or use another table"
     if kind == "raw":
@@ -47,8 +49,10 @@ def other_kind(table: str, kind: str) -> PropertyError:
 
 
 def is_version(key: bytes) -> bool:
-    """Whether a key belongs to a long value of a transaction: an encoded key and a timestamp. The keys of a table with
-    a short name can look like this in the range of its raw data."""
+    """Return whether a raw key is an MVCC key: a memcomparable key followed by a timestamp.
+
+    Transactions store long values under such keys, which can fall into the raw range of a table with a short name.
+    """
     if key.isascii():  # an encoded key never is, and decoding is slow
         return False
     try:

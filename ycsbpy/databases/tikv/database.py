@@ -1,4 +1,4 @@
-"""TiKV as the database of a command. Each driver that ``needs_tikv`` gets this, also a plugin's."""
+"""The TiKV-specific steps of a command, used for every driver that sets ``needs_tikv``, including plugins."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class TikvDatabase(Database):
         given: Driver | SyncDriver | None = None,
         settings: TikvSettings | None = None,
     ) -> None:
-        """An open driver may say how it reaches TiKV. The properties of a job may then name another cluster, or
+        """If the ``given`` driver has TiKV settings, they override the properties, which may name another cluster or
         none."""
         super().__init__(choice, config, given)
         if given is not None and has_value(given, "settings", TikvSettings):
@@ -59,7 +59,7 @@ class TikvDatabase(Database):
         self._own_settings = settings
         self.tikv = self._own_settings or choice.tikv or TikvSettings.from_config(config)
         self._place: tuple[str, str] | None = None
-        """The addresses at which PD was found, and how."""
+        """The discovered PD addresses, and how they were found."""
 
     # -- without a server
 
@@ -72,7 +72,7 @@ class TikvDatabase(Database):
         return self._take(config, self._own_settings or TikvSettings.from_config(self.placed(config)))
 
     def _take(self, config: Config, settings: TikvSettings) -> bool:
-        """Like ``reconfigure``, with the settings of these properties."""
+        """Apply a new configuration and TiKV settings. Return whether the driver must be recreated."""
         has_changed, self.tikv = settings != self.tikv, settings
         if has_changed:
             self._driver = None
@@ -152,7 +152,7 @@ class TikvDatabase(Database):
 
     @property
     def identity(self) -> str:
-        """What tells the cluster from others, once it is found."""
+        """The cluster ID, or else the PD addresses. Available once the cluster has been found."""
         return self.facts.get("cluster_id", self.facts["pd"])
 
     async def check_drop(self, say: Say) -> None:
@@ -178,13 +178,15 @@ class TikvDatabase(Database):
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.splits_table:
-            assert isinstance(driver, TikvPythonDriver)  # check_job has seen to it
+            assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job`
             running.say(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
     @asynccontextmanager
     async def watched(self, running: RunningJob) -> AsyncIterator[None]:
-        """Diagnose each measured phase, and record what happens in the cluster, unless the user does not want it. Of
-        several shards, only one asks PD and the stores."""
+        """Diagnose each measured phase and record cluster events, unless disabled.
+
+        In a sharded run, only the first shard queries PD and the stores.
+        """
         job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
         if not job.settings.shard.index and job.config.boolean("diagnosis"):
             from ycsbpy.diagnosis.phases import run_diagnosed
@@ -200,7 +202,7 @@ class TikvDatabase(Database):
 
     @contextmanager
     def shown(self, observer: Observer) -> Iterator[Observer]:
-        """If the cluster is a playground of this user, report to it what is measured, for its page."""
+        """Yield an observer that also feeds the playground's web page, if the cluster is this user's playground."""
         home = None if self._place is None else playground_at(self.tikv.pd)
         if home is None:
             yield observer
@@ -210,7 +212,8 @@ class TikvDatabase(Database):
 
 
 def _without_colon(config: Config) -> Config:
-    """In TiKV, go-ycsb's table ``a:b`` has the keys of the table ``a`` with a ``keyprefix`` that begins with ``b:``."""
+    """Rewrite go-ycsb's table ``a:b`` as table ``a`` with ``b:`` before the ``keyprefix``, which gives the same
+    keys."""
     outer, colon, inner = config.text("table").partition(":")
     if not colon:
         return config

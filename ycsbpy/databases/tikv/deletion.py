@@ -1,9 +1,9 @@
-"""Deletes chosen keys that have a common prefix, raw or transactional.
+"""Deletes selected raw or transactional keys that have a common prefix.
 
-The keys are read in pages, without their values. Pages whose keys are all to go are deleted as ranges, in one call for
-each Region, because a store removes at once the files that lie wholly inside such a range. This also removes the old
-versions of transactions, which would stay for ever in a cluster without garbage collection. The keys of other pages are
-deleted by name. Several Regions are deleted concurrently.
+The keys are read in pages, without values. Fully selected pages are deleted as ranges, in one call per Region, because
+a store immediately removes the files that lie wholly inside the range. This also removes old MVCC versions, which would
+stay forever in a cluster without garbage collection. On other pages, the keys are deleted individually. Several Regions
+are processed concurrently.
 """
 
 from __future__ import annotations
@@ -46,25 +46,31 @@ _BY_NAME = 256
 _PAUSE_S = 0.1
 _QUIET_MS = 2000
 _PLAIN_BYTES = 8
-"""So many bytes at the start of a key are the same in its encoded form."""
+"""The number of leading bytes that memcomparable encoding leaves unchanged."""
 
 
 @dataclass(slots=True)
 class Deleted:
-    """What ``Keys.delete`` has done. ``start`` and ``end`` have the form in which PD has keys. ``stores`` has the
-    addresses of those with a replica of the range, by id."""
+    """The statistics of a finished key deletion.
+
+    ``start`` and ``end`` are in PD's key encoding. ``stores`` maps the ID of each store with a replica of the range to
+    its address.
+    """
 
     start: bytes
     end: bytes
     keys: int = 0
     with_versions: int = 0
-    """So many of the keys were only marked as deleted, and their versions stay."""
+    """The number of keys that were only marked as deleted, so that their old versions remain."""
     regions: int = 0
     stores: dict[int, str] = field(default_factory=dict)
 
 
 class Keys(ABC):
-    """The keys of one kind in a cluster, without the keyspace's prefix. All methods raise ``CallFailed``."""
+    """Scans and deletes either the raw or the transactional keys of a cluster.
+
+    Keys are passed without the keyspace prefix. All methods raise ``CallFailed``.
+    """
 
     def __init__(self, regions: RegionCalls, settings: TikvSettings) -> None:
         self._regions = regions
@@ -72,13 +78,13 @@ class Keys(ABC):
         self._settings = settings
 
     async def pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
-        """Divide a range. Yield the start, the end and the keys of each part."""
+        """Scan a range. Yield the start, the end and the keys of each page."""
         skip = len(self._codec.prefix)
         async for first, behind, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
             yield first[skip:], behind[skip:], keys
 
     async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
-        """Like ``pages``, with the Region of each. The bounds have the keyspace's prefix."""
+        """Yield the start, end, keys and Region of each page of a range. The bounds include the keyspace prefix."""
         skip = len(self._codec.prefix)
         while at < end:
             keys, region = await self._scan(at, end)
@@ -89,13 +95,13 @@ class Keys(ABC):
     async def delete(
         self, start: bytes, end: bytes, choose: _Choose, say: Callable[[str], None] = lambda _: None
     ) -> Deleted:
-        """Delete those keys of a range that ``choose`` returns for each page. ``say`` gets the reason of a wait."""
+        """Delete the keys that ``choose`` selects from each page of a range. Long waits are reported to ``say``."""
         start, end = self._codec.key(start), self._codec.key(end)
         done = Deleted(self._codec.to_pd(start), self._codec.to_pd(end))
         parts = deque([part async for part in self._regions.divide(start, end)])
         await self._resolve_locks(parts.copy(), say)
         delete_part = partial(self._delete_part, choose, done)
-        # After a failure, the table counts as whole if the first chosen keys still exist. So these must go first.
+        # Delete the first selected keys first: after a failure, the table counts as intact if they still exist.
         while parts and not done.keys:
             await delete_part(*parts.popleft())
         await _concurrently(delete_part, parts)
@@ -122,16 +128,16 @@ class Keys(ABC):
             done.stores |= region.addresses
 
     def is_other_kind(self, key: bytes) -> bool:
-        """Whether a key of a page belongs to the other kind of data, or to TiDB. No table has such a key."""
+        """Return whether a scanned key belongs to no table: an MVCC key in a raw scan, or one of TiDB's keys."""
         return False
 
     @abstractmethod
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
-        """The values of the keys that exist."""
+        """Read the values of the keys that exist."""
 
     @abstractmethod
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
-        """A page of keys from one Region, and that Region."""
+        """Read one page of keys from a single Region. Return the keys and the Region."""
 
     async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:  # noqa: B027
         """Remove the locks that transactions have left in these key ranges."""
@@ -218,8 +224,11 @@ class _TransactionalKeys(Keys):
             await self._wait_for(answer.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
-        """The call clears the range in all column families, so also raw keys in it. And a lock that it removed would
-        hold back the Region's resolved timestamp."""
+        """Return whether the range has neither raw keys nor locks, so that it can be deleted as a whole.
+
+        A range delete clears all column families, including raw keys. Removing a lock that way would hold back the
+        Region's resolved timestamp.
+        """
         if not self._codec.api_version and b":" in start[:_PLAIN_BYTES]:
             async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
                 if not all(map(is_version, stored)):
@@ -228,8 +237,11 @@ class _TransactionalKeys(Keys):
         return not answer.HasField("error") and not answer.locks
 
     async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:
-        """This comes before any deletion, because it reads the primary keys and may write a rollback there. A lock need
-        not have a key with a value. Those that are still alive after the time limit stay."""
+        """Resolve the locks in these key ranges, including locks on keys without a value.
+
+        This must precede any deletion, because resolving reads the primary keys and may write a rollback there. Locks
+        that are still alive after the timeout remain.
+        """
         loop, patience, has_said = asyncio.get_running_loop(), self._deadline(), False
         now = await self._client.timestamps.next(patience)
 
@@ -255,14 +267,15 @@ class _TransactionalKeys(Keys):
         return await self._regions.run_with_region(call, start, self._deadline())
 
     async def _wait_for(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
-        """Remove a lock, or pause if its transaction still runs."""
+        """Resolve the lock in a key error, or sleep briefly if its transaction is still running."""
         if not error.HasField("locked") or asyncio.get_running_loop().time() + _PAUSE_S > deadline:
             raise CallFailed([key_failure(error)])
         if await self._resolve(error.locked, now):
             await asyncio.sleep(_PAUSE_S)
 
     async def _resolve(self, lock: kvrpcpb.LockInfo, now: int) -> int:
-        """Remove a lock. If its transaction still runs, return in how many milliseconds it expires."""
+        """Resolve a lock and return 0. If its transaction is still running, return the milliseconds until it
+        expires."""
         return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).pause_ms
 
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
@@ -280,8 +293,11 @@ class _TransactionalKeys(Keys):
 
 
 async def _concurrently(work: Callable[[bytes, bytes], Awaitable[None]], parts: _Ranges) -> None:
-    """Consume the key ranges. After an error, no further range is begun, and the running ones are awaited, because a
-    cancelled transaction would leave locks."""
+    """Run ``work`` on the queued key ranges, several at a time.
+
+    After an error, no new range is started. Running ones are awaited, because a cancelled transaction would leave
+    locks.
+    """
 
     async def consume() -> None:
         try:
@@ -303,7 +319,7 @@ def _locked_key(pair: kvrpcpb.KvPair) -> bytes:
 
 @asynccontextmanager
 async def keys_of(settings: TikvSettings) -> AsyncIterator[Keys]:
-    """Connect to the keys of the kind that the settings name. Raises ``ClusterError`` if the keyspace is unknown."""
+    """Connect, and yield a raw or transactional ``Keys``. Raises ``ClusterError`` if the keyspace is unknown."""
     async with AsyncExitStack() as stack:
         pd, codec = stack.enter_context(closing(PdClient(settings))), KeyCodec()
         if settings.apiversion == "V2":

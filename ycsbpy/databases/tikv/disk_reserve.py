@@ -1,4 +1,7 @@
-"""The space that TiKV keeps free on its disk. Below it, a store refuses transactions; below half of it, all writes."""
+"""Determines how much disk space each TiKV store reserves.
+
+With less free space than the reserve, a store rejects transactions. With less than half, it rejects all writes.
+"""
 
 from __future__ import annotations
 
@@ -17,20 +20,20 @@ if TYPE_CHECKING:
 __all__ = ["NO_RESERVE", "SHARE", "Reserve", "reserve_of", "reserves_of"]
 
 SHARE = 0.05
-"""Unless the reserve is switched off, it is at least this share of the capacity."""
+"""The minimum disk reserve as a fraction of capacity, unless the reserve is disabled."""
 _DEFAULT = 5 * GIB
 _ANSWER_S = 2.0
 _AT_ONCE = 32
 
 
 class Reserve(NamedTuple):
-    """A store's reserve in bytes, and where that figure comes from."""
+    """A store's reserved disk space in bytes, and the source of that value."""
 
     size: int
     origin: str = "storage.reserve-space"
 
     def limit(self, *, is_txn: bool) -> int:
-        """With no more free space than this, the store refuses writes of that kind."""
+        """Return the free space at or below which the store rejects transactional or raw writes."""
         return self.size if is_txn else self.size // 2
 
 
@@ -38,7 +41,7 @@ NO_RESERVE = Reserve(0)
 
 
 def reserve_of(disk: Disk, setting: str = "") -> Reserve:
-    """The reserve of a store with this ``storage.reserve-space``; TiKV's default if that is not known."""
+    """Compute a store's disk reserve from ``storage.reserve-space``, or from TiKV's default if that is unknown."""
     size, share = size_in_bytes(setting), int(disk.capacity * SHARE)
     if size is None:
         return Reserve(max(_DEFAULT, share), "assuming the default of storage.reserve-space")
@@ -48,7 +51,7 @@ def reserve_of(disk: Disk, setting: str = "") -> Reserve:
 
 
 def reserves_of(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, Reserve]:
-    """Ask the status ports of the stores for their reserves."""
+    """Fetch each store's disk reserve from its status port."""
 
     def ask(disk: Disk) -> Reserve:
         settings = settings_of_store(disk.address, disk.status_address, tls, _ANSWER_S)

@@ -1,4 +1,4 @@
-"""Keeps a load from filling the disks of the stores, and refuses writes that full stores would refuse one by one."""
+"""Stops a load before it fills the stores' disks, and rejects a job that writes if the stores are already full."""
 
 from __future__ import annotations
 
@@ -28,21 +28,25 @@ __all__ = ["DiskWatch", "check_room_to_write", "disks_watched"]
 
 POLL_S = 1.0
 _SMALL = 0.1
-"""A load that needs less than this share of the usable space may use half of it, also on a disk that is almost full."""
+"""The fraction of usable disk space below which a load is small. A small load may use half of that space, even on an
+almost full disk."""
 _AHEAD_S = 12
-"""A store reports to PD every ten seconds."""
+"""How far ahead disk usage is predicted. A store reports to PD every ten seconds."""
 _MEASURES_S = 60
-"""Some versions of TiKV measure their disk only this often, and repeat the figure until then."""
+"""The interval at which some TiKV versions measure disk usage. In between, they report the old value."""
 _COPIES = 2
-"""A store first writes each record to its Raft log."""
+"""The number of times that a store writes each record: to the Raft log, and to the data files."""
 _STORES_A_POLL = 20
 _USUAL_REPLICAS = 3
 _MAKE_ROOM = "add space, or restart the stores with a smaller storage.reserve-space"
 
 
 class DiskWatch(Silent):
-    """Tells when a load of ``size`` bytes (0 if unknown) has to stop. It observes the load's progress. ``reserves``
-    are those of the stores by their ids; a store that joins later is taken to have the largest one."""
+    """Predicts from a load's progress when the load must stop to avoid filling a disk.
+
+    ``size`` is the load's size in bytes, or 0 if unknown. ``reserves`` maps store IDs to disk reserves. A store that
+    joins later is assumed to have the largest reserve.
+    """
 
     def __init__(
         self, size: int, reserves: Mapping[int, Reserve] | None = None, *, is_txn: bool = False, is_forced: bool = False
@@ -65,7 +69,7 @@ class DiskWatch(Silent):
             self.has_rate.set()
 
     def almost_full(self, disks: Sequence[Disk]) -> str:
-        """Describe a store that would fall below its floor before its next reports, if there is one."""
+        """Return a message if a store could run too low on disk space before its next report, else an empty string."""
         for disk in disks:
             fall = self._last.get(disk.store, 0) - disk.available  # also by other programs
             self._last[disk.store] = disk.available
@@ -85,11 +89,11 @@ class DiskWatch(Silent):
         return ""
 
     def floor(self, disk: Disk) -> float:
-        """The space that the load leaves free on a disk. It is fixed when the disk is first seen."""
+        """Return the space that the load must leave free on a disk. The value is fixed when the disk is first seen."""
         return self._floors.setdefault(disk.store, self._floor(disk))
 
     def must_stay_free(self, disk: Disk) -> str:
-        """The floor and its reason."""
+        """Describe how much space must stay free on a disk, and why."""
         floor, reserve = self.floor(disk), self._reserve(disk)
         if floor == reserve.size:
             reason = f"TiKV's reserve: {reserve.origin}"
@@ -116,7 +120,7 @@ class DiskWatch(Silent):
 
 
 async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
-    """Refuse a command if most stores refuse its writes. With fewer, the others take over as leaders."""
+    """Reject the command if most stores are too full to write. If fewer are full, the others take over as leaders."""
     if guard.cluster.is_embedded:
         return
     with closing(guard.directory()) as directory:
@@ -130,7 +134,7 @@ async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
 
 @asynccontextmanager
 async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -> AsyncIterator[None]:
-    """Refuse a load that cannot fit. While the block runs, stop it before a store is full."""
+    """Reject a load that cannot fit on the disks. Inside the ``with`` block, stop the load before a store is full."""
     job = running.job
     size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
     with closing(guard.directory()) as directory:
@@ -154,7 +158,7 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
 
 
 def _refusing(disks: Sequence[Disk], reserves: Mapping[int, Reserve], tikv: TikvSettings) -> list[str]:
-    """Describe each store that refuses the writes of a job already."""
+    """Return a message for each store that is already too full to accept the job's writes."""
     lines, is_txn = [], tikv.type == "txn"
     for disk in disks:
         reserve = reserves.get(disk.store, NO_RESERVE)
@@ -183,7 +187,7 @@ def _too_large(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> s
 
 
 async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
-    with suppress(TimeoutError):  # a small disk is full within seconds, so look as soon as the rate is known
+    with suppress(TimeoutError):  # a small disk is full within seconds, so poll as soon as the rate is known
         await asyncio.wait_for(watch.has_rate.wait(), 5 * POLL_S)
     disks: list[Disk] = []
     while True:

@@ -1,15 +1,15 @@
-"""The common part of the TiKV drivers: rows on top of keys and values, and opening a cluster.
+"""The base class of the TiKV drivers, which opens a cluster and stores rows as keys and values.
 
-With ``tikv.type=txn``, each operation is one transaction, also if it has several records. A transaction that meets a
-write conflict is repeated up to ``txn.retries`` times.
+With ``tikv.type=txn``, each operation is one transaction, even if it has several records. After a write conflict, a
+transaction is retried up to ``txn.retries`` times.
 
 With ``tikv.type=raw``, UPDATE reads the row, changes fields and writes it back, like go-ycsb's raw binding. This is not
 atomic: if two clients update a record at the same time, one update may be lost. Unlike in go-ycsb, an update fails if
 its read fails, and does not create a missing record. After a failed read nothing is written, so the update is
 ``FAILED``, never ``UNKNOWN``.
 
-A subclass connects a client library, gives access to keys with it (``access``), and converts the library's exceptions
-to ``Failure`` (``errors``).
+A subclass connects a client library, provides key-value access through it (``access``), and converts the library's
+exceptions to ``Failure`` (``errors``).
 """
 
 from __future__ import annotations
@@ -52,18 +52,21 @@ if TYPE_CHECKING:
 __all__ = ["OPEN_SECONDS", "RETRY_SECONDS", "TikvDriver"]
 
 OPEN_SECONDS = 10.0
-"""The time limit of ``open`` in seconds, unless it waits for an election."""
+"""The timeout of ``open``, unless it is waiting for a leader election."""
 
 RETRY_SECONDS = 5.0
-"""How long ``open`` tries again after a failure that may pass."""
+"""How long ``open`` retries after a transient failure."""
 
 _PAUSE_SECONDS = 0.1
 _MISSING = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
 _DONE = Result(_OK)
-_READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # looking up a member takes long
+_READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # enum lookups are slow
 _FAILURES = (AccessError, DriverError, TypeError)
-"""The last two are raised before anything is sent: the driver is closed, or a key or value is not ``bytes``."""
+"""The exceptions that become a failed ``Result``.
+
+``DriverError`` (closed driver) and ``TypeError`` (key or value is not ``bytes``) are raised before anything is sent.
+"""
 _HOPELESS = frozenset(
     {
         "pd_unreachable",
@@ -78,7 +81,7 @@ _HOPELESS = frozenset(
 """Failures at ``open`` that are not retried, because waiting does not help."""
 
 _LEADER_FAILURES = frozenset({"store_unreachable", "connection_lost", "timeout", "store_silent", "not_leader"})
-"""Failures at ``open`` that the election of another leader can end."""
+"""Failures at ``open`` that a leader election can fix."""
 
 _SENTENCES = {
     "pd_unreachable": "no PD responds at {pd}",
@@ -105,7 +108,7 @@ class TikvDriver(Driver):
     )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
-    """The name of the library's distribution, for the report."""
+    """The client library's package name, shown in the report."""
 
     def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
         """Raises ``PropertyError`` if the table's name cannot be used in TiKV's keys."""
@@ -139,7 +142,7 @@ class TikvDriver(Driver):
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
-        """The properties that this driver does not support, each with the reason and what to do instead."""
+        """Map each property that this driver does not support to the reason and an alternative."""
         refused = {}
         if settings.keyspace != DEFAULT_KEYSPACE and settings.apiversion != "V2":
             refused["tikv.keyspace"] = "there are keyspaces only in API V2; write tikv.apiversion=V2"
@@ -151,8 +154,7 @@ class TikvDriver(Driver):
 
     @abstractmethod
     async def _connect(self, key: bytes) -> None:
-        """Create the clients. Each reads ``key``, so that it is connected to the cluster. This raises the library's
-        exceptions."""
+        """Create the clients, and connect each by reading ``key``. Raises the library's own exceptions."""
 
     @abstractmethod
     async def _disconnect(self) -> None:
@@ -165,10 +167,10 @@ class TikvDriver(Driver):
     def failure(self, error: Exception) -> Failure:
         """Convert an exception of the library, or a ``TimeoutError``, to the failure of the last attempt."""
 
-    # -- the contract
+    # -- the Driver interface
 
     def reports_waits_to(self, say: Callable[[str], None]) -> None:
-        """Let ``open`` say why it takes long."""
+        """Set the callback with which ``open`` reports long waits."""
         self._say = say
 
     async def open(self) -> None:
@@ -208,12 +210,13 @@ class TikvDriver(Driver):
         return None
 
     async def _awaits_election(self, failure: Failure) -> bool:
-        """Whether the store that has failed can be replaced as the leader. If so, this tells the user."""
+        """Return whether an election can replace the failed store as leader. If so, notify the user of the wait."""
         if failure.name not in _LEADER_FAILURES:
             return False
         key, store = self.codec.key(record_key(self._table, b"")), 0
         with closing(self.directory()) as directory, suppress(ClusterError):
-            must_be_gone = failure.name == "store_unreachable"  # or else TLS fails, with any leader
+            # if the port is open, TLS has failed, and would with any leader
+            must_be_gone = failure.name == "store_unreachable"
             store = await asyncio.to_thread(directory.replaceable_leader, key, must_be_gone=must_be_gone)
         if store:
             seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
@@ -247,7 +250,7 @@ class TikvDriver(Driver):
         }
 
     def directory(self) -> PdDirectory:
-        """Create a directory for this driver's keys. The caller must close it."""
+        """Create a ``PdDirectory`` that looks up Regions for this driver's keys. The caller must close it."""
         return PdDirectory(self.settings, self.codec)
 
     def unreachable_stores(self) -> Sequence[tuple[int, str]]:
@@ -276,7 +279,7 @@ class TikvDriver(Driver):
         return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes], ttl: int | None = None) -> Result:
-        """``ttl`` replaces ``tikv.ttl`` for this record."""
+        """Write a record. ``ttl`` overrides ``tikv.ttl``."""
         try:
             value = self._codec.encode(values)
             if self._is_txn:
@@ -343,7 +346,7 @@ class TikvDriver(Driver):
         return [await self._perform_one(table, OpKind.BATCH_INSERT, insert)] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        """Several changes to the same key are applied in order."""
+        """Update several records. Changes to the same key are applied in order."""
 
         async def update(calls: Calls) -> list[Result]:
             return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
@@ -412,7 +415,7 @@ class TikvDriver(Driver):
         return (await self._perform(table, kind, work_with_list, 1))[0]
 
     async def _perform(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
-        """Do the work of one operation on ``count`` records, and return a result for each."""
+        """Run one operation on ``count`` records, in a transaction if configured. Return a result for each record."""
         try:
             access = self._access(table, kind)
             return await (self._transact(access, work, count) if self._is_txn else work(access))
@@ -458,5 +461,5 @@ async def _result_of_write(call: Awaitable[None]) -> Result:
 
 
 def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
-    """The results of an operation whose write has failed. Records that it did not write keep theirs."""
+    """Replace each successful result by the write's error. Records that were not written keep their results."""
     return [error.result._replace(row=result.row) if result.outcome is _OK else result for result in results]

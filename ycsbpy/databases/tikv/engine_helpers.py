@@ -1,4 +1,4 @@
-"""A native engine for a table in TiKV, with the helpers that answer its questions about Regions and locks."""
+"""Wraps the native engine for a TiKV table, with the Python threads that look up Regions and resolve locks for it."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class TikvEngine(NativeEngine):
 
 
 class CallEngine:
-    """Lets an engine serve calls from Python, from its creation until ``close``."""
+    """Runs a native engine that serves key-value calls from Python, until ``close``."""
 
     def __init__(self, native: NativeEngine, caller: Caller) -> None:
         self._native = native
@@ -61,7 +61,8 @@ class CallEngine:
         self._thread.start()
 
     async def close(self, *, at_once: bool = False) -> None:
-        """Wait for the calls in flight, and a moment for commits in the background; or interrupt them ``at_once``."""
+        """Stop the engine after the calls in flight, waiting briefly for background commits. ``at_once`` interrupts
+        both."""
         self._caller.flush()
         self._engine.stop(at_once=at_once)
         await asyncio.to_thread(self._thread.join)

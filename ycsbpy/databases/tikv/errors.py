@@ -1,17 +1,17 @@
-"""Decides from TiKV's errors whether a write may have taken effect. All TiKV drivers use this table.
+"""Decides from TiKV's errors whether a write may have taken effect. All TiKV drivers use these rules.
 
 A write that ended with an error is ``FAILED`` only if it certainly did not take effect and never will. Otherwise it is
 ``UNKNOWN``. This depends on two things.
 
-*What the error proves about its own attempt* (``Proof``). A store refuses most requests before it proposes them to
-Raft, or while it applies the entry, with the same result on every replica. Such an attempt will not take effect. But
-``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) may also answer requests that
-were already proposed, and the next leader may commit their entries. A broken connection proves nothing.
+*What the error proves about its own attempt* (``Proof``). A store rejects most requests before proposing them to Raft,
+or while applying the entry, with the same result on every replica. A rejected attempt will not take effect. But
+``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) are also returned for requests
+that were already proposed, and the next leader may commit their entries. A broken connection proves nothing.
 
 *What is known about earlier attempts.* Client libraries retry by themselves. The first attempt may have taken effect
-although its answer was lost, and the second may then fail because the server is busy. So an error decides the whole
-operation only if all earlier attempts certainly did not take effect, or if it refuses the request itself (too large,
-wrong column family), because then every attempt was refused.
+although its response was lost, and the second may then fail because the server is busy. So an error decides the whole
+operation only if no earlier attempt can have taken effect, or if the request itself is invalid (too large, wrong column
+family), because then every attempt was rejected.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ __all__ = [
 
 
 class Proof(enum.IntEnum):
-    """What an error proves about a write."""
+    """How certainly an error shows that a write was not applied."""
 
     NOTHING = 0
     """The write may have been applied, or may still be applied."""
@@ -67,16 +67,16 @@ class Failure(NamedTuple):
 
 
 LOST_ATTEMPT = Failure("lost", Proof.NOTHING, "the result of an earlier attempt is unknown")
-"""Stands for earlier attempts whose results are not known."""
+"""A placeholder for earlier attempts whose results are unknown."""
 
 UNREACHABLE_PD = Failure("pd_unreachable", Proof.ATTEMPT_DEAD)
-"""PD did not answer the query for the Region or the store, so the request was not sent."""
+"""The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""
 
 
 LOCK_LOST = Failure(
     "lock_lost", Proof.ATTEMPT_DEAD, "a store has lost a lock of the transaction, and another one has used the key"
 )
-"""TiKV keeps pessimistic locks only in the memory of the leader."""
+"""The failure for a lost pessimistic lock. TiKV keeps these locks only in the leader's memory."""
 
 REGION_ERRORS: Mapping[str, Proof] = {
     # Checked before the request is proposed. The last three of the first group are checked again when the entry is
@@ -96,16 +96,16 @@ REGION_ERRORS: Mapping[str, Proof] = {
     "epoch_not_match": Proof.ATTEMPT_DEAD,
     "key_not_in_region": Proof.ATTEMPT_DEAD,
     "raft_entry_too_large": Proof.REQUEST_REFUSED,
-    # These may also answer requests that were already proposed, whose entries may still be committed.
+    # Also returned for requests that were already proposed, whose entries may still be committed.
     "stale_command": Proof.NOTHING,
     "region_not_found": Proof.NOTHING,
     "undetermined_result": Proof.NOTHING,
-    # These answer reads; writes should never receive them.
+    # Returned for reads; writes should never receive them.
     "read_index_not_ready": Proof.NOTHING,
     "data_is_not_ready": Proof.NOTHING,
     "bucket_version_not_match": Proof.NOTHING,
 }
-"""What the fields of ``errorpb.Error`` prove. A field that is not listed proves nothing."""
+"""Maps each field of ``errorpb.Error`` to whether the write may have been applied. Unlisted fields prove nothing."""
 
 
 def _texts(*known: tuple[str, str]) -> Sequence[tuple[re.Pattern[str], str]]:
@@ -122,8 +122,8 @@ log. These attempts will not take effect. Other errors with only a message (from
 callback) may have occurred later."""
 
 _NEVER_PROPOSED = "region is not found"
-"""The message of a ``region_not_found`` for requests that still waited when the peer was removed, usually because two
-Regions were merged. Others have the message "region N not found"."""
+"""The ``region_not_found`` message for requests that were still queued when the peer was removed, usually by a merge.
+Other requests get "region N not found"."""
 
 _STORE_ERRORS = _texts(
     (r"max key size exceeded|KeyTooLarge", "key_too_large"),
@@ -133,7 +133,7 @@ _STORE_ERRORS = _texts(
     (r"api version in request does not match|ApiVersionNotMatched", "api_version_not_matched"),
     (r"key mode mismatched|InvalidKey(Range)?Mode", "invalid_key_mode"),
 )
-"""Messages in a response's ``error`` that refuse the request itself. Other errors may occur after the write was
+"""Patterns in a response's ``error`` which mean that the request is invalid. Other errors may occur after the write was
 applied."""
 
 GRPC_STATUSES: Mapping[str, Proof] = {
@@ -147,15 +147,14 @@ CONNECT_FAILED = re.compile(
     r"failed to connect|error trying to connect|tcp connect error|dns (error|resolution failed)",
     re.IGNORECASE,
 )
-"""gRPC's messages, in both libraries, if no connection was available to send the request."""
+"""Matches the errors of grpcio and the Rust client for a request that was not sent for lack of a connection."""
 
 _TIMED_OUT = re.compile(r"timeout expired|deadline exceeded", re.IGNORECASE)
 _TOO_LARGE = re.compile(r"message length too large|larger than max", re.IGNORECASE)
 
 
 def region_failure(kind: str, detail: str = "") -> Failure:
-    """The failure for a region error. ``kind`` is the name of its field; it is empty if the error has only a
-    message."""
+    """Classify a Region error. ``kind`` is its field in ``errorpb.Error``, or empty if there is only a message."""
     if not kind:
         for pattern, name in _REGION_MESSAGES:
             if pattern.search(detail):
@@ -166,7 +165,7 @@ def region_failure(kind: str, detail: str = "") -> Failure:
 
 
 def store_failure(text: str) -> Failure:
-    """The failure for the text in a response's ``error``."""
+    """Classify the text in a response's ``error`` field."""
     for pattern, name in _STORE_ERRORS:
         if pattern.search(text):
             return Failure(name, Proof.REQUEST_REFUSED, text)
@@ -174,7 +173,7 @@ def store_failure(text: str) -> Failure:
 
 
 def key_failure(error: kvrpcpb.KeyError) -> Failure:
-    """The failure for the error of a transaction. It proves that the request that received it had no effect."""
+    """Classify a transaction's ``KeyError``. A request that received one had no effect."""
     text = error.retryable or error.abort
     refusal = store_failure(error.abort)
     if refusal.proof is Proof.REQUEST_REFUSED:
@@ -192,8 +191,7 @@ def key_failure(error: kvrpcpb.KeyError) -> Failure:
 
 
 def failure_by_status(status: str, message: str) -> Failure:
-    """The failure for a gRPC status. ``status`` is the name of the code in any spelling (``Unavailable``,
-    ``UNAVAILABLE``)."""
+    """Classify a gRPC status. ``status`` is the code's name in any spelling (``Unavailable``, ``UNAVAILABLE``)."""
     code = snake_case(status)
     if code == "unavailable" and CONNECT_FAILED.search(message):
         return Failure("store_unreachable", Proof.ATTEMPT_DEAD, message)
@@ -207,7 +205,7 @@ def failure_by_status(status: str, message: str) -> Failure:
 
 
 def failed(attempts: Sequence[Failure], *, write: bool) -> Result:
-    """The result of an operation that failed. ``attempts`` has the failures of all its attempts, in order."""
+    """Build the ``FAILED`` or ``UNKNOWN`` result of an operation from the failures of all its attempts, in order."""
     last = attempts[-1]
     certain = last.proof is Proof.REQUEST_REFUSED or all(attempt.proof for attempt in attempts)
     outcome = Outcome.UNKNOWN if write and not certain else Outcome.FAILED

@@ -1,4 +1,4 @@
-"""Finds the cluster of a command, or starts one for it."""
+"""Finds the TiKV cluster that a command should use, or starts an embedded one."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Cluster:
 
     @property
     def is_embedded(self) -> bool:
-        """Whether the stores are embedded ones. Their PD says so."""
+        """Whether the cluster is ycsbpy's embedded implementation, as PD's version string shows."""
         return self.fresh or "+ycsbpy" in self.facts.get("version", "")
 
 

@@ -1,4 +1,4 @@
-"""Refuses work that would harm a cluster or its other users (``docs/safety.md``)."""
+"""Safety checks that reject work which would harm a TiKV cluster or its other users (``docs/safety.md``)."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ if TYPE_CHECKING:
 __all__ = ["OWN_CLUSTERS", "Guard"]
 
 OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
-"""An environment variable with addresses of PD, whose clusters count as playgrounds of the user."""
+"""The environment variable that lists the PD addresses of clusters to treat as the user's playgrounds."""
 
 _PATIENCE_S, _OWN_S = 10.0, 1.0
-"""How long the guard waits for a store at least, and how long if it would only warn."""
+"""The minimum timeout for a safety check's requests, and the timeout when the check would only warn."""
 _QUIET_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """The checks for one cluster. They raise ``UsageError``. ``warn`` gets what is dangerous but allowed."""
+    """The safety checks for one cluster. A failed check raises ``UsageError``; allowed risks are passed to ``warn``."""
 
     cluster: Cluster
     warn: Callable[[Problem], None]
@@ -45,26 +45,29 @@ class Guard:
     say: Callable[[str], None] = field(default=lambda _: None)
 
     def directory(self) -> PdDirectory:
-        """Create a directory of the cluster. The caller must close it."""
+        """Create a ``PdDirectory`` for the cluster. The caller must close it."""
         if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
             return self.driver.directory()
         return PdDirectory(self.cluster.tikv)
 
     @property
     def is_forced(self) -> bool:
-        """Whether the user overrides the checks. A file cannot do that: it may be meant for another cluster."""
+        """Whether the user gave ``--force``. A properties file does not count, as it may be meant for another
+        cluster."""
         config = self.cluster.config
         return config.boolean("force") and config.rank("force") >= Rank.OPTION
 
     def refuse(self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError) -> None:
-        """Raise an error, or record that the user has overridden it."""
+        """Raise an error for a failed check, or only warn if the user gave ``--force``."""
         if not self.is_forced:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
         self.warn(make_problem(Kind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
     def check_writes(self, table: str = "") -> None:
-        """Refuse writes among TiDB's keys, and raw writes to the column families of transactions. TiKV's resolved-ts
-        worker takes those for parts of transactions, and panics."""
+        """Reject writes in TiDB's key range, and raw writes to the transactional column families.
+
+        TiKV's resolved-ts worker mistakes such raw writes for parts of transactions, and panics.
+        """
         tikv = self.cluster.tikv
         if (name := table.partition(":")[0]) in TABLES_OF_TIDB:
             self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table")
@@ -73,8 +76,11 @@ class Guard:
             self.refuse(danger, "write tikv.cf=default")
 
     async def check_raw_keys(self, table: str, *, splits: bool = False) -> None:
-        """Refuse raw work beside transactional data. With API V1, both kinds share Regions. TiKV splits a Region at a
-        raw key when it grows or gets many reads, and then clients with transactions cannot use it."""
+        """Reject raw access to a cluster that has transactional data.
+
+        With API V1, both kinds of data share Regions. TiKV splits a large or hot Region at a raw key, after which
+        transactional clients cannot use the Region.
+        """
         tikv = self.cluster.tikv
         if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
             return
@@ -101,7 +107,7 @@ class Guard:
             self.refuse(danger, "try again when it is healthy", ClusterError)
 
     async def check_ttl(self, table: str, *, by_workload: bool) -> None:
-        """Refuse writes with a time to live, by ``tikv.ttl`` or by the workload, if each of them would fail."""
+        """Raise ``UsageError`` if ``tikv.ttl`` or the workload sets a TTL, but the cluster does not support TTLs."""
         tikv = self.cluster.tikv
         if tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
             return
@@ -117,7 +123,7 @@ class Guard:
             await calls.close()
 
     def is_own(self) -> bool:
-        """Whether the cluster is a playground of this user, or was started for this command."""
+        """Return whether the cluster is this user's playground, or was started for this command."""
         pd = self.cluster.tikv.pd
         if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS, "").split(",")):
             return True

@@ -30,22 +30,25 @@ DEFAULT_KEYSPACE = "DEFAULT"
 MAX_KEYSPACE = 2**24 - 1
 
 TABLES_OF_TIDB = ("mDB", "mDiff")
-"""TiDB's schema has keys that begin like the records of these tables, such as ``mDB:1``."""
+"""Table names whose key prefixes collide with TiDB's schema keys, such as ``mDB:1``."""
 _OF_TIDB = re.compile(rb"m(?:.{8}\xff)*.{8}[\xf7-\xfe]\0{7}[SsHhLl]|t[\x7f\x80].{7}_[ri]", re.DOTALL)
-"""TiDB's metadata are ``m``, an encoded name and a type. Its rows and indexes are ``t``, a table's id and a type."""
+"""Matches TiDB's keys: metadata (``m``, an encoded name, a type), and rows and indexes (``t``, a table ID, a type)."""
 
 _V2 = 2
 
 
 def is_of_tidb(key: bytes) -> bool:
-    """Whether a transactional key, without its keyspace, is one of TiDB's."""
+    """Return whether a transactional key, without its keyspace prefix, belongs to TiDB."""
     return _OF_TIDB.match(key) is not None
 
 
 @dataclass(frozen=True, slots=True)
 class KeyCodec:
-    """Converts keys. ``api_version`` is the value of ``kvrpcpb.APIVersion`` in requests: 0 for V1 and V1TTL, 2 for
-    V2. ``is_txn`` is True for transactional data."""
+    """Converts keys to and from the forms that TiKV stores and PD use.
+
+    ``api_version`` is the ``kvrpcpb.APIVersion`` in requests: 0 for V1 and V1TTL, 2 for V2. ``is_txn`` is true for
+    transactional data.
+    """
 
     api_version: int = 0
     keyspace_id: int = 0
@@ -65,14 +68,16 @@ class KeyCodec:
         return self.is_txn or self.api_version == _V2
 
     def key(self, key: bytes) -> bytes:
-        """The key as requests to stores contain it."""
+        """Add the keyspace prefix to a key, for a request to a store."""
         return self.prefix + key
 
     def to_pd(self, key: bytes) -> bytes:
-        """Convert a key of a request for a query to PD."""
+        """Encode a store request's key for a query to PD."""
         return memcomparable(key) if self._is_encoded else key
 
     def from_pd(self, bound: bytes) -> bytes:
-        """Convert a Region's bound from PD to a key of a request; empty if the Region has no bound. Raises
-        ``ValueError`` if the bound does not belong to this kind of data."""
+        """Decode a Region boundary from PD to a store request's key. An open boundary stays empty.
+
+        Raises ``ValueError`` if the boundary should be memcomparable but is not.
+        """
         return from_memcomparable(bound) if self._is_encoded and bound else bound

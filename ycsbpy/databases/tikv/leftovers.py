@@ -1,9 +1,9 @@
-"""Frees the disk space of a deleted table, and says what stays of it.
+"""Reclaims the disk space of a dropped table, and reports what remains.
 
-When TiKV deletes a range, it removes only the files that lie wholly inside it. For the other keys it adds tombstones,
-which take more space and slow down scans. By itself it compacts them only when more data come, or for transactional
-data. So the stores are asked to compact the range, as ``tikv-ctl compact`` does. That changes no key, and rewrites only
-the files that overlap the range.
+When TiKV deletes a range, it removes only the files that lie wholly inside it. The other keys get tombstones, which
+take more space and slow down scans. TiKV compacts tombstones automatically only when more data arrives, or for
+transactional data. So this module requests a compaction of the range, as ``tikv-ctl compact`` does. The compaction
+changes no key, and rewrites only the files that overlap the range.
 """
 
 from __future__ import annotations
@@ -33,17 +33,21 @@ __all__ = ["clean_up"]
 _DATA = b"z"
 """The prefix of all data in a store's RocksDB."""
 _WORTH_COMPACTING = 10_000_000
-"""A smaller table is not worth a compaction, which also writes the stores' memtables to their disks."""
+"""The minimum table size that justifies a compaction, which also flushes the stores' memtables."""
 _KEY_BYTES = 1000
-"""What a key counts at least, because its tombstone slows down scans."""
+"""The minimum size assumed for a deleted key when deciding on a compaction, because every tombstone slows down
+scans."""
 _QUIET_S = 1.0
 _NOTICEABLE = 0.1
 _REPORTS_S, _MEASURES_S = 12, 60
-"""A store reports to PD every ten seconds. Some versions measure their disk only once a minute."""
+"""The time to wait for a store's report to PD (sent every 10 s), and for its next disk measurement in some versions."""
 
 
 async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, say: Callable[[str], None]) -> list[str]:
-    """Free what can be freed after a deletion of values of about this size. Return lines about what stays."""
+    """Compact a deleted range if worthwhile, and return notices about what remains.
+
+    ``value_bytes`` is the approximate size of one deleted value.
+    """
     lines = []
     if (deleted.keys - deleted.with_versions) * max(value_bytes, _KEY_BYTES) >= _WORTH_COMPACTING:
         waiting = f"compacting the table's range on {counted(len(deleted.stores), 'store')} …"
@@ -73,7 +77,7 @@ async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, s
 
 
 async def _let_pd_learn(size: int, settings: TikvSettings, say: Callable[[str], None]) -> None:
-    """Wait for the next reports of the stores if the freed space matters, so that a load can count on it at once."""
+    """Wait until PD shows the freed disk space, if the amount is significant, so that the next load can use it."""
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
         before = await asyncio.to_thread(directory.disks)
         stale = {disk for disk in before if size > disk.available * _NOTICEABLE}
@@ -103,7 +107,10 @@ def _about_space(failures: dict[int, str]) -> list[str]:
 
 
 async def _compact(deleted: Deleted, settings: TikvSettings) -> dict[int, str]:
-    """Return for each store the name of its failure, or an empty string. After a ``timeout``, the store goes on."""
+    """Compact the deleted range on all its stores. Return each store's error name, which is empty on success.
+
+    After a ``timeout``, the store continues compacting.
+    """
     families = ("default", "write") if settings.type == "txn" else (settings.cf,)
     ranges = dict.fromkeys(families, (_DATA + deleted.start, _DATA + deleted.end))
     # These two are small, but write-ahead logs stay until they are flushed too.

@@ -1,6 +1,6 @@
-"""``Access`` on top of a client library that Python calls: the table's prefix, time limits, and errors.
+"""Adapts a TiKV client library to the ``Access`` interface, adding table prefixes, timeouts and error conversion.
 
-The libraries take whole keys, and raise ``CallFailed`` with the failures of all attempts. A ``deadline`` is a time on
+The libraries take full keys, and raise ``CallFailed`` with the failures of all attempts. A ``deadline`` is a time on
 the event loop's clock.
 """
 
@@ -51,7 +51,7 @@ class LibraryTransaction(Protocol):
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]: ...
     async def commit(self) -> None: ...
 
-    # These need not wait for anything.
+    # These methods may be synchronous.
     def put(self, key: bytes, value: bytes) -> Awaitable[None] | None: ...
     def delete(self, key: bytes) -> Awaitable[None] | None: ...
     def rollback(self) -> Awaitable[None] | None: ...
@@ -59,11 +59,11 @@ class LibraryTransaction(Protocol):
 
 class TxnLibrary(Protocol):
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
-        """A transaction that ``is_latest`` only reads the newest values, so it needs no timestamp."""
+        """Begin a transaction. With ``is_latest``, it only reads the latest values, and needs no timestamp."""
 
 
 class _Table:
-    """Converts between the keys in a table and whole keys."""
+    """Adds and removes a table's key prefix."""
 
     def __init__(self, name: str) -> None:
         self.prefix, self._end = table_range(name, b"")
@@ -79,7 +79,7 @@ class _Table:
 
 
 class RawAccess(Access):
-    """The calls on one table of raw data."""
+    """Key-value access to one table through TiKV's raw API."""
 
     def __init__(self, library: RawLibrary, table: str, seconds: float, *, atomic: bool) -> None:
         self._library = library
