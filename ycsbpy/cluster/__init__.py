@@ -1,12 +1,14 @@
-"""Finds, starts, scales and stops clusters, with TiUP, plain binaries or the embedded TiKV.
+"""Finds, starts, scales and stops TiKV clusters, with TiUP, plain binaries or the embedded TiKV.
 
 ::
 
-    topology    the request for a playground and the description of a running one (plain values)
+    topology    a playground's settings and current state (plain values)
     locate      chooses the cluster that a command uses
-    ports · statedir   ports and folders of a user's playgrounds
+    ports       reserves ports for a user's playgrounds
+    statedir    the state folders of a user's playgrounds
     backends/   base (the interface) · minicluster · binaries · tiup
-    host        the process that owns a playground · control: commands to it over a unix socket
+    host        the process that owns a playground
+    control     sends commands to the host process over a Unix socket
     playground  Playground: the Python interface to all of the above
 
 Verification is in ``ycsbpy.observe``; its functions are public here too.

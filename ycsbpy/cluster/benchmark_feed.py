@@ -1,4 +1,4 @@
-"""Reports a benchmark's rate and latency to the playground that it runs on, for the playground's page."""
+"""Sends a running benchmark's throughput and latency to the playground's dashboard."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ ANSWER_S = 2.0
 
 
 def playground_at(endpoints: Collection[str]) -> Home | None:
-    """The running playground of this user whose PD has one of these addresses, or ``None``."""
+    """Return the user's running playground whose PD has one of these addresses, or ``None``."""
     for home in statedir.homes():
         topology = home.read()
         if topology is not None and set(topology.endpoints) & set(endpoints) and home.alive():
@@ -36,8 +36,10 @@ def playground_at(endpoints: Collection[str]) -> Home | None:
 
 
 class BenchmarkFeed(Silent):
-    """An observer of a run. A thread sends the reports, so the run never waits for the playground. A playground that
-    does not answer gets no more reports."""
+    """An observer that sends a run's live metrics to a playground.
+
+    A background thread sends them, so the run never blocks. Sending stops if the playground does not respond.
+    """
 
     def __init__(self, home: Home) -> None:
         self._home = home
@@ -55,7 +57,7 @@ class BenchmarkFeed(Silent):
         self._reports.put(None)  # the thread is a daemon: do not wait for it
 
     def progress(self, progress: Progress) -> None:
-        """Report a window."""
+        """Queue the throughput and latency of the latest measurement window for sending."""
         if progress.window is None or not self._thread.is_alive():
             return
         glance = progress.window.glance()

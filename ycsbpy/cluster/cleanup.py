@@ -56,7 +56,7 @@ def clean(home: statedir.Home, notify: Callable[[str], None], *, stop_s: float =
 
 
 def left_behind(topology: Topology) -> list[Instance]:
-    """The processes of a playground that are still running."""
+    """Return the playground's processes that are still running."""
     if topology.boot_id != statedir.boot_id():
         return []
     return [

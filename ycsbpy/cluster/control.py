@@ -1,11 +1,11 @@
-"""Commands to the process that owns a playground: lines of JSON on a unix socket that only its user can open.
+"""The control protocol of a playground's host process: JSON lines on a Unix socket that only its user can open.
 
-Each connection carries one command. The client sends ``{"do": "scale-out", "kv": 2}``. The server answers with any
+Each connection carries one command. The client sends ``{"do": "scale-out", "kv": 2}``. The server responds with any
 number of progress lines, ``{"message": "…"}``, and finally with ``{"ok": value}`` or ``{"error": "…", "exit_code":
-4}``. If the client disconnects, the command still runs to its end.
+4}``. If the client disconnects, the command still runs to completion.
 
-The path of a unix socket is limited to about a hundred bytes. If the state folder's path is longer, the socket is
-opened through ``/proc/self/fd``, where the system has it.
+The path of a Unix socket is limited to about a hundred bytes. If the state folder's path is longer, the socket is
+opened through ``/proc/self/fd``, where available.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ Handler = "Callable[[str, Mapping[str, Any], Callable[[str], None]], Awaitable[A
 
 
 def dumps(value: Any) -> str:
-    """JSON on one line."""
+    """Serialize a value as compact, single-line JSON."""
     return json.dumps(value, separators=(",", ":"))
 
 
@@ -50,10 +50,10 @@ def call(
     notify: Callable[[str], None] | None = None,
     timeout_s: float | None = None,
 ) -> Any:
-    """Send a command to a playground's owner and return its answer. By default it waits as long as the owner runs,
-    because the owner limits the time of each command.
+    """Send a command to a playground's host process and return the result.
 
-    Raises the error that the owner reports, or ``ClusterError`` if the owner does not answer.
+    By default there is no timeout, because the host applies one to each command. Raises the error that the host
+    reports, or ``ClusterError`` if the host does not respond.
     """
     try:
         with _connected(home) as line, line.makefile("rb") as answers:
@@ -80,7 +80,7 @@ def stop(home: Home, wait_s: float) -> bool:
     if not home.alive():
         return False
     owner = home.read()
-    with contextlib.suppress(ClusterError):  # it may end before it answers
+    with contextlib.suppress(ClusterError):  # the host may exit before it responds
         call(home, "stop", {}, timeout_s=wait_s)
     deadline = time.monotonic() + wait_s
     while home.alive() or (owner is not None and owner.start and reaper.start_time(owner.pid) == owner.start):
@@ -99,7 +99,7 @@ def _connected(home: Home) -> Iterator[socket.socket]:
             try:
                 line.connect(path)
                 break
-            except OSError:  # an owner that has just started may not listen yet
+            except OSError:  # a host that has just started may not be listening yet
                 if time.monotonic() > deadline or not home.alive():
                     raise
                 time.sleep(POLL_S)
@@ -108,7 +108,7 @@ def _connected(home: Home) -> Iterator[socket.socket]:
 
 @contextlib.contextmanager
 def _socket_path(home: Home) -> Iterator[str]:
-    """A path to the socket that is short enough for the system."""
+    """Yield a path to the control socket that fits the length limit of Unix socket paths."""
     path = str(home.socket)
     if len(os.fsencode(path)) <= LONGEST_PATH:
         yield path
@@ -121,7 +121,7 @@ def _socket_path(home: Home) -> Iterator[str]:
 
 
 class ControlServer:
-    """The owner's side: answers commands while its ``async with`` block runs."""
+    """Serves commands on a playground's control socket, as an async context manager."""
 
     def __init__(self, home: Home, handler: Callable[..., Awaitable[Any]]) -> None:
         self._home = home
@@ -146,7 +146,7 @@ class ControlServer:
         assert self._server is not None
         self._server.close()
         self._home.socket.unlink(missing_ok=True)
-        if self._calls:  # let the answer to a "stop" command be sent
+        if self._calls:  # allow time to send the response to a "stop" command
             await asyncio.wait(self._calls, timeout=1.0)
         for task in self._calls:
             task.cancel()

@@ -1,12 +1,13 @@
-"""The process that owns a playground: it starts the cluster, answers commands, monitors the processes and stops them.
+"""The host process of a playground: starts the cluster, serves commands, monitors the processes and stops them.
 
     python -m ycsbpy.cluster.host --tag TAG --spec JSON --owner-fd N --ready-fd M
 
-``ycsbpy playground`` runs this in the foreground. With ``--background``, and for ``Playground``, it runs as a child
-process in its own session. It ends on a signal, on the ``stop`` command, when the process that started it ends (unless
-that process has detached it), or when all processes of the cluster have ended. In each case, even during the start, it
-stops the cluster and removes temporary folders. If the host itself is killed, the reaper does this.  Calls to the
-backend run in a thread, one at a time, so that the event loop can answer commands meanwhile.
+``ycsbpy playground`` runs the host in the foreground. With ``--background``, and for ``Playground``, it runs as a child
+process in its own session. It exits on a signal, on the ``stop`` command, when its parent exits (unless the parent has
+detached it), or when all cluster processes have exited. In each case, even during startup, it stops the cluster and
+removes temporary folders. If the host itself is killed, the reaper process cleans up.
+
+Backend calls run in a thread, one at a time, so that the event loop can keep serving commands.
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 @dataclass
 class Owner:
-    """The process that started this one: the pipes of ``process.Child``, or neither in the foreground."""
+    """The pipes to the parent process that started this host. Both are None for a foreground playground."""
 
     owner_fd: int | None = None
     ready_fd: int | None = None
@@ -68,8 +69,10 @@ class Owner:
     """The folder that gets the servers' logs if the playground fails."""
 
     def tell(self, line: Mapping[str, Any]) -> None:
-        """Send a line to the owner, if there is one. The owner reads no more lines after ``ready``, so the pipe is
-        closed: a full pipe would block this process."""
+        """Send a JSON message to the parent process, if there is one.
+
+        The pipe is closed after ``ready``, because the parent stops reading and a full pipe would block this process.
+        """
         if self.ready_fd is None:
             return
         with contextlib.suppress(OSError):  # the owner has ended
@@ -115,7 +118,7 @@ class Host:
         self._topology = statedir.identified(Topology(tag=home.tag, backend=spec.backend, keeps_data=self._keeps))
 
     async def run(self) -> None:
-        """Start, serve, stop."""
+        """Start the cluster, serve commands until a stop is requested, and shut down."""
         with (
             _stop_requests(self._signalled, self._owner_gone, self._owner),
             ProcessSupervisor(reaper_grace_s=REAPER_GRACE_S) as supervisor,
@@ -214,7 +217,7 @@ class Host:
             self._topology = replace(self._topology, dashboard=site_address)
         self._topology = replace(self._topology, phase=Phase.RUNNING)
         self._publish(data)
-        self._keep_data()  # before clients are told that it is ready
+        self._keep_data()  # before announcing that the playground is ready
         self._notify_ready(time.monotonic() - began)
         self._owner.tell({"ready": self._topology.to_json()})
 
@@ -343,10 +346,10 @@ class Host:
                 problem = str(error)
         return Display(topology, tuple(_rows(instances, views, time.time())), problem)
 
-    # ---- inside ----
+    # ---- internals ----
 
     def _keep_data(self) -> None:
-        """Keep the files that exist now when the playground stops, if it was asked to keep its data."""
+        """Cancel the removal of existing files at exit, if the playground is configured to keep its data."""
         if self._keeps:
             self._supervisor.keep_files()
             self._supervisor.remove_on_exit(self._home.socket)
@@ -443,11 +446,11 @@ def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], o
         """Poll for the end of the parent, because many builds of Python have no ``os.pidfd_open``."""
         while os.getppid() == parent:  # noqa: ASYNC110
             await asyncio.sleep(_PARENT_S)
-        await asyncio.sleep(_PARENT_S)  # first read what the owner wrote just before its end
+        await asyncio.sleep(_PARENT_S)  # first read what the parent wrote just before it exited
         gone()
 
     def owner_pipe(fd: int) -> None:
-        """The pipe closes when the owner ends. A byte before that means: keep running without an owner."""
+        """Handle input on the parent's pipe: EOF means that the parent exited, and a byte means detach."""
         loop.remove_reader(fd)
         if os.read(fd, 1):
             watching.cancel()
@@ -472,7 +475,7 @@ def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], o
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run a playground for the process that started this one; return the exit status."""
+    """Run a playground as a child process, and return the exit status."""
     parser = argparse.ArgumentParser(prog="python -m ycsbpy.cluster.host")
     parser.add_argument("--tag", required=True)
     parser.add_argument("--spec", required=True)

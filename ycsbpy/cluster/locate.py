@@ -55,7 +55,7 @@ class Kind(enum.Enum):
 
 @dataclass(frozen=True)
 class PdInfo:
-    """What PD says of itself: the cluster's id, and address (host:port) and version of PD's leader."""
+    """Information reported by PD: the cluster id, and the address (host:port) and version of the PD leader."""
 
     cluster_id: int
     leader: str
@@ -64,9 +64,10 @@ class PdInfo:
 
 @dataclass(frozen=True)
 class Located:
-    """The chosen cluster. ``endpoints`` are PD's addresses, empty for ``Kind.EMBEDDED``, which has yet to be started.
+    """The cluster that a command will use.
 
-    ``why`` is one line for the user. ``facts`` is for the report: ``cluster_id`` and ``version`` if a PD was asked.
+    ``endpoints`` are PD's addresses, empty for an embedded cluster that has yet to be started. ``why`` explains the
+    choice in one line. ``facts`` goes into the report, and has ``cluster_id`` and ``version`` if PD was queried.
     """
 
     kind: Kind
@@ -78,8 +79,8 @@ class Located:
 def running_playground() -> Located | None:
     """Return this user's running playground, or ``None``.
 
-    Raises ``UsageError`` if several are running, because the choice would be arbitrary, and ``ClusterError`` if its PD
-    does not answer.
+    Raises ``UsageError`` if several are running, because the choice would be arbitrary, and ``ClusterError`` if the
+    playground's PD does not respond.
     """
     from ycsbpy.cluster import statedir
     from ycsbpy.cluster.topology import Phase
@@ -110,13 +111,13 @@ async def locate(
     playground: Callable[[], Located | None] = running_playground,
     default: str | None = None,
 ) -> Located:
-    """Choose the cluster. ``pd`` are the addresses (host:port) that the user gave, or empty.
+    """Choose the cluster to use. ``pd`` has the addresses (host:port) that the user gave, if any.
 
-    Without an address and without a running playground, a PD at ``default`` (127.0.0.1:2379) is used if it answers.
+    Without an address or a running playground, a PD at ``default`` (127.0.0.1:2379) is used if it responds.
 
-    Raises ``ClusterError`` if no PD answers at the given addresses, or if the PD at ``default`` is not ready: the user
-    would not expect the data in another cluster. Raises ``UsageError`` for ``tls`` without an address (local clusters
-    do not use TLS), and the errors of ``playground``.
+    Raises ``ClusterError`` if no PD responds at the given addresses, or if the PD at ``default`` is not ready, because
+    a fallback would put data in an unexpected cluster. Raises ``UsageError`` for ``tls`` without an address (local
+    clusters do not use TLS). Errors from ``playground`` propagate.
     """
     if pd:
         info = await asyncio.to_thread(probe_pd, pd, ANSWERS_WITHIN_S, tls)
@@ -146,9 +147,9 @@ def _at(kind: Kind, endpoints: Sequence[str], info: PdInfo, why: str) -> Located
 
 
 def probe_pd(endpoints: Sequence[str], timeout_s: float, tls: TlsFiles | None = None) -> PdInfo:
-    """Ask PD for its members. The first endpoint that answers is used.
+    """Fetch the cluster id and PD's leader from the first endpoint that responds.
 
-    Raises ``ClusterError`` if none answers within ``timeout_s``, or if the server that answers is not PD.
+    Raises ``ClusterError`` if no endpoint responds within ``timeout_s``, or if the server is not PD.
     """
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # otherwise gRPC writes to the user's terminal
     deadline = time.monotonic() + timeout_s
@@ -177,7 +178,7 @@ def _ask(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
         try:
             members = get_members(pdpb.GetMembersRequest(), timeout=timeout_s)
         except grpc.RpcError as error:
-            kind = _NotReadyError if error.details() == "server not started" else ClusterError  # PD's words
+            kind = _NotReadyError if error.details() == "server not started" else ClusterError  # PD's message
             raise kind(f"{endpoint}: {call_problem(error, timeout_s, tls=tls is not None)}") from None
     if members.header.HasField("error"):
         raise _NotReadyError(f"{endpoint}: {members.header.error.message}")
@@ -188,7 +189,7 @@ def _ask(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
 
 
 def _version(endpoint: str, tls: TlsFiles | None) -> str:
-    """PD tells its version only over HTTP."""
+    """Fetch PD's version from its HTTP API. Return an empty string on failure."""
     from ycsbpy.observe.pd_http import PdHttp, answer_or
 
     answer = answer_or(lambda: PdHttp([endpoint], 1.0, tls).get("/version"), None)
@@ -196,7 +197,7 @@ def _version(endpoint: str, tls: TlsFiles | None) -> str:
 
 
 def _is_listening(endpoint: str, timeout_s: float) -> bool:
-    """Whether a server accepts connections. This quick check avoids loading gRPC when there is none."""
+    """Return whether a server accepts TCP connections. This quick check avoids importing gRPC if none does."""
     host, _, port = endpoint.rpartition(":")
     try:
         socket.create_connection((host, int(port)), timeout_s).close()

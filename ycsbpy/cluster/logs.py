@@ -16,7 +16,7 @@ __all__ = ["save_logs"]
 
 
 def save_logs(data: Path, instances: Iterable[Instance], target: Path) -> None:
-    """Copy the servers' logs into the folder ``target``, as far as the disk allows."""
+    """Copy the servers' logs into the folder ``target``, ignoring I/O errors."""
     logs = set(data.glob("*/*.log"))
     logs |= {Path(instance.log) for instance in instances if instance.log}  # TiUP has folders of its own
     for log in logs:

@@ -52,8 +52,10 @@ def write_marker(folder: Path, topology: Topology) -> None:
 
 
 def add_store(folder: Path, store: Instance) -> None:
-    """Add a new store before it starts, so that the next start includes it even if this one is cancelled. Does nothing
-    if the cluster has never been ready."""
+    """Record a new store in the marker file before the store starts.
+
+    A restart then includes the store even if this start is cancelled. Does nothing if the cluster has never been ready.
+    """
     topology = read_marker(folder)
     if topology is not None:
         write_marker(folder, replace(topology, instances=(*topology.instances, store)))

@@ -27,7 +27,7 @@ SCRAPE = "15s"
 
 
 def prometheus_targets(topology: Topology) -> list[dict[str, Any]]:
-    """The addresses that serve ``/metrics``, per component, in the format of Prometheus' file-based discovery."""
+    """Return each component's ``/metrics`` addresses, in the format of Prometheus' file-based discovery."""
     groups = []
     for role in Role:
         targets = [
@@ -41,7 +41,7 @@ def prometheus_targets(topology: Topology) -> list[dict[str, Any]]:
 
 
 def write_prometheus(folder: Path, topology: Topology) -> Path:
-    """Write both files and return the path of ``prometheus.yml``. Raises ``ClusterError`` if that fails."""
+    """Write ``prometheus.yml`` and ``targets.json``, and return the former's path. Raises ``ClusterError``."""
     config, targets = folder / "prometheus.yml", folder / "targets.json"
     try:
         folder.mkdir(exist_ok=True, mode=0o700)

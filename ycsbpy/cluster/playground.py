@@ -54,8 +54,10 @@ class Playground:
 
     @classmethod
     def attach(cls, tag: str = "", *, notify: Callable[[str], None] | None = None) -> Self:
-        """Connect to the running playground ``tag``, or to the only one that is running. Leaving ``with`` does not stop
-        it."""
+        """Connect to the running playground ``tag``, or to the only one that is running.
+
+        Leaving a ``with`` block does not stop an attached playground.
+        """
         home = statedir.running(tag)
         made = cls(Spec(tag=home.tag), notify=notify)
         made._home = home
@@ -73,7 +75,7 @@ class Playground:
 
     @property
     def topology(self) -> Topology:
-        """The processes and addresses at the time of the last call."""
+        """The cluster's processes and addresses, as of the last method call."""
         if self._topology is None:
             raise ClusterError("this playground is not running")
         return self._topology
@@ -91,7 +93,7 @@ class Playground:
     # ---- actions ----
 
     def start(self) -> Self:
-        """Start it and wait until every store is Up and every Region has a leader."""
+        """Start the cluster, and wait until every store is Up and every Region has a leader."""
         if self._home is not None:
             raise ClusterError("this playground is already running")
         spec = self.spec
@@ -120,18 +122,20 @@ class Playground:
     def scale_in(self, *, pid: int = 0, store: int = 0, wait_s: float = 0.0) -> str:
         """Remove the store with this process id or store id. PD first moves its Regions to other stores.
 
-        Returns what TiUP answers, ``tikv will be stop when tombstone``. With ``wait_s`` the call waits until the store
-        is Tombstone and its process has ended, and raises ``ClusterError`` if that takes longer.
+        Returns TiUP's message, ``tikv will be stop when tombstone``. With ``wait_s``, waits until the store is
+        Tombstone and its process has exited, and raises ``ClusterError`` on timeout.
         """
         return str(self._call("scale-in", pid=pid, store=store, wait_s=wait_s))
 
     def restart_store(self, store: int, *, down_s: float = 0.0) -> Instance:
-        """Kill a store like a crash, and start it again on its data after ``down_s`` seconds. TiUP does not support
-        this."""
+        """Kill a store to simulate a crash, and restart it with its data after ``down_s`` seconds.
+
+        The TiUP backend does not support this.
+        """
         return Instance.from_json(self._call("restart-store", store=store, down_s=down_s))
 
     def display(self) -> Display:
-        """The processes, and the current state of each store according to PD."""
+        """Return the cluster's processes, and the current state of each store according to PD."""
         shown = Display.from_json(self._call("display"))
         self._topology = shown.topology
         return shown
@@ -153,7 +157,7 @@ class Playground:
         if home is not None:
             control.stop(home, STOP_WAIT_S)
 
-    # ---- inside ----
+    # ---- internals ----
 
     def _call(self, do: str, **arguments: Any) -> Any:
         if self._home is None:

@@ -41,7 +41,7 @@ def usual_port(port: int) -> int:
 
 
 def is_free(host: str, port: int) -> bool:
-    """Whether this process could listen on the port now."""
+    """Return whether this process could listen on the port now."""
     try:
         socket.create_server((host, port)).close()
     except (OSError, OverflowError):
@@ -58,10 +58,10 @@ class PortBook:
         self._start = reaper.start_time(self._owner)
 
     def take(self, what: str, host: str, usual: int, *, requested: int | None = None, before: int = 0) -> int:
-        """Reserve a port. ``what`` names its user in error messages.
+        """Reserve a port for the server named ``what``.
 
-        The port is ``requested``, or the one used ``before``, or the first free port from ``usual`` on. Raises
-        ``ClusterError`` if a requested or earlier port is in use.
+        The port is ``requested`` if given, else ``before`` (the port of the last start), else the first free port
+        starting at ``usual``. Raises ``ClusterError`` if a requested or previous port is in use.
         """
         fixed = requested or before
         with self._locked() as book:
@@ -107,7 +107,7 @@ class PortBook:
 
 
 def _owned(text: str) -> dict[int, tuple[int, str]]:
-    """The entries of processes that are still running. An invalid file counts as empty."""
+    """Parse the port reservations, keeping those of running processes. An invalid file counts as empty."""
     book: dict[int, tuple[int, str]] = {}
     with contextlib.suppress(ValueError, TypeError, AttributeError):
         for port, (pid, start) in json.loads(text or "{}").items():

@@ -57,16 +57,16 @@ __all__ = [
 FOLDER = Format("playground folder")
 TAG = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
-"""A process that only checks the lock holds it for a moment. A new owner that meets it tries again."""
+"""Retry settings for locking a playground. A liveness check holds the lock briefly, so an attempt can fail."""
 
 
 def root() -> Path:
-    """The folder of all playgrounds of this user. It may not exist yet."""
+    """Return the parent folder of this user's playgrounds. It may not exist yet."""
     return state_folder() / "playgrounds"
 
 
 def boot_id() -> str:
-    """The id of the machine's current boot. Pids and start times are only comparable within one boot."""
+    """Return the machine's boot id. Pids and start times are only comparable within one boot."""
     try:
         return Path("/proc/sys/kernel/random/boot_id").read_text().strip()
     except OSError:
@@ -74,7 +74,7 @@ def boot_id() -> str:
 
 
 def valid_tag(tag: str) -> str:
-    """Return ``tag``. Raises ``UsageError`` unless it can name a folder."""
+    """Return ``tag``, or raise ``UsageError`` if it is not a safe folder name."""
     if not TAG.fullmatch(tag):
         raise UsageError(f"a tag has 1 to 64 letters, digits, dots, dashes or underscores, not {tag[:80]!r}")
     return tag
@@ -100,7 +100,7 @@ def replace_file(path: Path, text: str) -> None:
 
 
 def read_json(path: Path) -> Any:
-    """The JSON value in a file; ``None`` if the file is missing or invalid."""
+    """Read a JSON file. Return ``None`` if the file is missing or invalid."""
     try:
         return json.loads(path.read_text())
     except (OSError, ValueError):
@@ -113,7 +113,7 @@ class AlreadyRunningError(ClusterError):
 
 @dataclass(frozen=True)
 class Home:
-    """One playground's folder. ``lock_name`` is the file in it that its owner locks."""
+    """A playground's state folder. The host process locks the file ``lock_name`` in it while running."""
 
     path: Path
     lock_name: str = "lock"
@@ -125,12 +125,12 @@ class Home:
 
     @property
     def socket(self) -> Path:
-        """The owner's socket for commands."""
+        """The path of the host process's control socket."""
         return self.path / "control.sock"
 
     @property
     def log(self) -> Path:
-        """The output of an owner that runs in the background."""
+        """The path of the log file of a playground that runs in the background."""
         return self.path / "playground.log"
 
     @property
@@ -139,14 +139,14 @@ class Home:
         return self.path / "data"
 
     def read(self) -> Topology | None:
-        """The topology that the owner wrote last; ``None`` if it is missing or invalid."""
+        """Read the topology from the state file. Return ``None`` if the file is missing or invalid."""
         try:
             return Topology.from_json(read_json(self.path / "state.json"))
         except (KeyError, TypeError, ValueError, AttributeError):
             return None
 
     def check_version(self) -> None:
-        """Raise ``UsageError`` if a newer ycsbpy has made the folder, so that this one does not change it."""
+        """Raise ``UsageError`` if a newer version of ycsbpy created the folder, to avoid modifying it."""
         if isinstance(state := read_json(self.path / "state.json"), dict):
             FOLDER.version_of(state, str(self.path))
 
@@ -158,7 +158,7 @@ class Home:
             raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None
 
     def alive(self) -> bool:
-        """Whether its owner is running."""
+        """Return whether the playground's host process is running."""
         handle = self._try_lock(fcntl.LOCK_SH)
         if handle is None:
             return (self.path / self.lock_name).exists()
@@ -167,7 +167,7 @@ class Home:
 
     @contextlib.contextmanager
     def held(self) -> Iterator[None]:
-        """Lock the playground as its owner. Raises ``AlreadyRunningError`` if it has an owner."""
+        """Hold the folder's exclusive lock. Raises ``AlreadyRunningError`` if another process holds it."""
         handle = self._try_lock(fcntl.LOCK_EX, LOCK_TRIES)
         if handle is None:
             owner = self.read()
@@ -179,18 +179,18 @@ class Home:
             os.close(handle)
 
     def remove(self) -> None:
-        """Remove the folder. Call this only as its owner, or if it is stale."""
+        """Remove the folder. Call this only while holding its lock, or if its host process has died."""
         with contextlib.suppress(OSError):
             self.socket.unlink(missing_ok=True)  # first, so that no client connects any more
         shutil.rmtree(self.path, ignore_errors=True)
 
     def remove_if_dead(self) -> None:
-        """Remove the folder unless it has an owner."""
+        """Remove the folder unless a running process holds its lock."""
         with contextlib.suppress(ClusterError), self.held():
             self.remove()
 
     def _try_lock(self, kind: int, tries: int = 1) -> int | None:
-        """Return an open file with the lock, or ``None``."""
+        """Try to lock the lock file. Return its file descriptor, or ``None`` on failure."""
         path = self.path / self.lock_name
         for attempt in range(tries):
             if attempt:
@@ -214,7 +214,7 @@ class Home:
 
 
 def homes() -> list[Home]:
-    """All playgrounds of this user, running or not, sorted by name."""
+    """Return the state folders of all this user's playgrounds, running or not, sorted by name."""
     try:
         return [Home(path) for path in sorted(root().iterdir()) if path.is_dir() and TAG.fullmatch(path.name)]
     except OSError:
@@ -265,7 +265,7 @@ def running(tag: str = "") -> Home:
 
 
 def _new_tag() -> str:
-    """A random tag of seven letters and digits, as TiUP makes them."""
+    """Generate an unused playground name of seven random letters and digits, as TiUP does."""
     letters = string.ascii_letters + string.digits
     while True:
         tag = "".join(secrets.choice(letters) for _ in range(7))

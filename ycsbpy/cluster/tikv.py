@@ -80,12 +80,12 @@ class Place:
 
     @property
     def address(self) -> str:
-        """host:port for clients."""
+        """The client address, as host:port."""
         return f"{self.host}:{self.port}"
 
     @property
     def other_address(self) -> str:
-        """host:port of PD's peer port or TiKV's status port; empty if there is none."""
+        """PD's peer address or TiKV's status address, as host:port; empty if there is none."""
         return f"{self.host}:{self.other_port}" if self.other_port else ""
 
 
@@ -117,7 +117,7 @@ def shown_size(size: int) -> str:
 
 
 def pd_command(program: Path, place: Place, config: Path) -> list[str]:
-    """The command line of a single PD."""
+    """Build the command line of a single-node pd-server."""
     client, peer = f"http://{place.address}", f"http://{place.other_address}"
     return [
         str(program),
@@ -134,7 +134,7 @@ def pd_command(program: Path, place: Place, config: Path) -> list[str]:
 
 
 def tikv_command(program: Path, place: Place, endpoints: tuple[str, ...], config: Path) -> list[str]:
-    """The command line of a TiKV."""
+    """Build the command line of a tikv-server."""
     return [
         str(program),
         f"--addr={place.address}",
@@ -148,16 +148,16 @@ def tikv_command(program: Path, place: Place, endpoints: tuple[str, ...], config
 
 
 def pd_config(user: Mapping[str, Any]) -> dict[str, Any]:
-    """The content of pd.toml."""
+    """Build the content of pd.toml from the playground defaults and the user's settings."""
     config = merged(PD_CONFIG, user)
-    with suppress(TypeError):  # PD names a setting of the wrong type
-        high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # PD requires the smaller one here
+    with suppress(TypeError):  # leave it to PD to report a setting of the wrong type
+        high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # must be below low-space-ratio
         config = merged({"schedule": {"high-space-ratio": high_space_ratio}}, config)
     return config
 
 
 def tikv_config(user: Mapping[str, Any], region_split_size: int) -> dict[str, Any]:
-    """The content of tikv.toml. ``region_split_size`` is in bytes; 0 keeps TiKV's default."""
+    """Build the content of tikv.toml. ``region_split_size`` is in bytes; 0 keeps TiKV's default."""
     config = merged(TIKV_CONFIG, user)
     if not region_split_size:
         return config

@@ -1,8 +1,8 @@
-"""Data classes that describe a playground. They are also the format of its state file and of its answers to commands.
+"""Data classes that describe a playground. They also define the format of its state file and command responses.
 
-``Spec`` is the request: how many stores, which backend, which ports. ``Topology`` describes the processes and addresses
-of a playground. ``Display`` adds the state of the stores according to PD. All can be converted to JSON and back,
-because several processes exchange them.
+``Spec`` has the requested settings: the number of stores, the backend and the ports. ``Topology`` has a playground's
+processes and addresses. ``Display`` adds the state of the stores according to PD. All convert to and from JSON, because
+several processes exchange them.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ class Role(enum.StrEnum):
     TIKV = "tikv"
 
     def names(self, name: str) -> bool:
-        """Whether ``name`` is a valid name for a process of this role, such as ``pd-0`` or ``tikv-3``."""
+        """Return whether ``name`` is a valid name for a process of this role, such as ``pd-0`` or ``tikv-3``."""
         return re.fullmatch(rf"{self}-[0-9]{{1,10}}", name) is not None
 
 
 class Phase(enum.StrEnum):
-    """The phase of a playground. If its process was killed, this is outdated: use ``Home.alive`` to check."""
+    """The lifecycle phase of a playground. It is stale if the host process was killed; check with ``Home.alive``."""
 
     STARTING = "starting"
     RUNNING = "running"
@@ -69,7 +69,7 @@ class Spec:
     wait_s: float = 120.0
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON; paths become strings."""
+        """Return the settings as a JSON-compatible dict, with paths as strings."""
         return {name: str(value) if isinstance(value, Path) else value for name, value in _fields(self).items()}
 
     @classmethod
@@ -109,7 +109,7 @@ class Instance:
     leaving: bool = False
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON."""
+        """Return the fields as a JSON-compatible dict."""
         return _fields(self)
 
     @classmethod
@@ -130,12 +130,12 @@ class Instance:
 
 @dataclass(frozen=True, slots=True)
 class Topology:
-    """A playground: its owner, its backend and its processes.
+    """The layout of a playground: its host process, its backend and its server processes.
 
-    ``why`` is one line that explains the choice of the backend. ``endpoints`` are PD's addresses (host:port).
-    ``dashboard`` is the address of the web page, if there is one. ``pid``, ``start`` and ``boot_id`` identify the
-    owning process. ``data_id`` is a random text that is also stored in the data folder. ``owns_data`` tells whether
-    this playground created the data, and so may delete them.
+    ``why`` explains the choice of backend in one line. ``endpoints`` are PD's addresses (host:port). ``dashboard`` is
+    the dashboard's URL, if there is one. ``pid``, ``start`` and ``boot_id`` identify the host process. ``data_id`` is a
+    random id that is also stored in the data folder. ``owns_data`` is true if this playground created the data, and so
+    may delete them.
     """
 
     tag: str
@@ -157,11 +157,11 @@ class Topology:
 
     @property
     def stores(self) -> tuple[Instance, ...]:
-        """The store processes."""
+        """The TiKV store processes, without PD."""
         return tuple(instance for instance in self.instances if instance.role is Role.TIKV)
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON."""
+        """Return the topology as a JSON-compatible dict."""
         return {**_fields(self), "instances": [instance.to_json() for instance in self.instances]}
 
     @classmethod
@@ -182,8 +182,7 @@ class Topology:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One line of ``display``: a process and, for a store, its state according to PD (``state`` is PD's
-    ``state_name``)."""
+    """One process in the output of ``playground display``. For a store, ``state`` is PD's ``state_name``."""
 
     name: str
     role: Role
@@ -198,7 +197,7 @@ class Row:
     leaders: int | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON."""
+        """Return the row as a JSON-compatible dict."""
         return _fields(self)
 
     @classmethod
@@ -209,14 +208,14 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class Display:
-    """The current state of a playground. ``problem`` is set if PD did not answer."""
+    """The current state of a playground. ``problem`` is set if PD did not respond."""
 
     topology: Topology
     rows: tuple[Row, ...]
     problem: str = ""
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON."""
+        """Return the state as a JSON-compatible dict."""
         return {
             "topology": self.topology.to_json(),
             "rows": [row.to_json() for row in self.rows],
@@ -252,6 +251,6 @@ def _check_types(made: Any) -> None:
 
 
 def _known(cls: type[Any], value: Mapping[str, Any]) -> dict[str, Any]:
-    """The fields that this version knows. Unknown fields in the state file of a newer version are ignored."""
+    """Return the entries that are fields of ``cls``, ignoring fields that a newer version added to the state file."""
     names = {field.name for field in dataclasses.fields(cls)}
     return {name: item for name, item in value.items() if name in names}

@@ -26,8 +26,10 @@ WHICH_TIKV: dict[str, tuple[str, tuple[str, ...]]] = {
     "--pd.binpath": ("pd_binpath", ("binaries", "tiup")),
     "--kv.binpath": ("kv_binpath", ("binaries", "tiup")),
 }
-"""Flags that select a TiKV → the field of ``Spec`` that they set, and the backends that support them. ``auto`` only
-chooses a backend that supports all given flags."""
+"""Maps each flag that selects a TiKV installation to its ``Spec`` field and the backends that support it.
+
+``auto`` only chooses a backend that supports all given flags.
+"""
 
 WHERE = {
     "tiup": "ycsbpy.cluster.backends.tiup:TiupBackend",
@@ -66,7 +68,7 @@ def choose(spec: Spec) -> tuple[str, str]:
 
 
 def make(name: str, context: BackendContext) -> Backend:
-    """Create the backend of that name."""
+    """Create the named backend."""
     made: Backend = _class(name)(context)
     return made
 

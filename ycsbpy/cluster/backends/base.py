@@ -38,12 +38,12 @@ class Availability:
 
 @dataclass(frozen=True)
 class BackendContext:
-    """Everything that a backend gets from its host.
+    """The settings and services that the playground's host process passes to a backend.
 
-    ``data`` is the existing folder for the processes' files. ``before`` is the topology of the playground's last run,
-    whose ports are used again; ``None`` at the first start. ``owns_data`` tells whether this playground created the
-    data, and so may delete a store's folder. ``ports`` reserves ports. ``notify`` takes lines for the user.
-    ``stopping`` is set when the host is told to stop; code that waits must check it.
+    ``data`` is the existing folder for the processes' files. ``before`` is the topology of the previous run, whose
+    ports are reused; it is ``None`` at the first start. ``owns_data`` is true if this playground created the data, and
+    so may delete a store's folder. ``ports`` reserves ports. ``notify`` shows a message to the user. ``stopping`` is
+    set when shutdown is requested; code that waits must check it.
     """
 
     spec: Spec
@@ -56,10 +56,10 @@ class BackendContext:
     stopping: threading.Event = field(default_factory=threading.Event)
 
     def folder(self, name: str) -> Path:
-        """Create the folder of a process or of the backend. If the playground has never been ready, the folder is
-        removed again when the start fails.
+        """Create a subfolder of the data folder for a process or for the backend, and return its path.
 
-        Raises ``ClusterError`` if it cannot be created, is a link, or belongs to something else.
+        The folder is removed if the playground's first start fails. Raises ``ClusterError`` if it cannot be created, is
+        a symbolic link, or does not belong to this playground.
         """
         path = self.data / name
         before = self.before
@@ -106,8 +106,8 @@ class Backend(Protocol):
     def scale_out(self, kv: int) -> Sequence[Instance]:
         """Add stores and return them when they are Up.
 
-        If some stores fail to join, ``ClusterError`` tells how many joined. Those remain; the others are removed,
-        unless PD has registered them or the playground is being stopped.
+        If some fail to join, raises ``ClusterError`` with the number that joined. Joined stores remain. The others are
+        removed, unless PD has registered them or the playground is stopping.
         """
 
     def scale_in(self, instance: Instance) -> str:
@@ -118,13 +118,13 @@ class Backend(Protocol):
         """
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
-        """Kill a store like a crash, and start it again on its data after ``down_s`` seconds. Returns when it is Up.
+        """Kill a store to simulate a crash, restart it with its data after ``down_s`` seconds, and wait until it is Up.
 
-        Raises ``NotSupportedError`` if the backend cannot do that.
+        Raises ``NotSupportedError`` if the backend cannot restart stores.
         """
 
     def instances(self) -> Sequence[Instance]:
-        """The current processes, PD first."""
+        """Return the cluster's current processes, PD first."""
 
     def check_processes(self) -> None:
         """Stop stores that are Tombstone and report processes that have ended. Called about once a second."""

@@ -24,7 +24,7 @@ PD, TIKV = "pd-server", "tikv-server"
 
 
 class BinariesBackend(ProcessBackend):
-    """See ``backends.base.Backend``."""
+    """A playground backend that runs installed pd-server and tikv-server binaries."""
 
     name = "binaries"
 
@@ -40,7 +40,8 @@ class BinariesBackend(ProcessBackend):
 
     @staticmethod
     def availability(spec: Spec) -> Availability:
-        """Whether both programs are installed. Raises ``UsageError`` if a given path is not a program."""
+        """Check that pd-server and tikv-server are installed. Raises ``UsageError`` if a given path is not
+        executable."""
         pd, tikv = programs(spec)
         if pd is not None and tikv is not None:
             return Availability(available=True, why=f"{pd} and {tikv}")
@@ -62,7 +63,7 @@ class BinariesBackend(ProcessBackend):
 
 
 def programs(spec: Spec) -> tuple[Path | None, Path | None]:
-    """The paths of pd-server and tikv-server: from their flags, else from ``bin_dir``, else from PATH."""
+    """Find pd-server and tikv-server: by their flags, else in ``bin_dir`` if it is set, else on PATH."""
     return _program(PD, spec.pd_binpath, spec.bin_dir), _program(TIKV, spec.kv_binpath, spec.bin_dir)
 
 

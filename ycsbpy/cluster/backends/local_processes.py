@@ -43,7 +43,7 @@ LOG_TAIL_CHARACTERS = 300
 
 @dataclass(frozen=True)
 class Launch:
-    """How to start a process. See ``Child`` for ``stop_signal``."""
+    """The command, log file and environment of a server process. See ``Child`` for ``stop_signal``."""
 
     command: list[str]
     log: str
@@ -53,7 +53,7 @@ class Launch:
 
 @dataclass
 class _Running:
-    """A process that this backend has started, with its place and whether its end was reported."""
+    """A PD or store process that this backend has started."""
 
     instance: Instance
     place: Place
@@ -62,7 +62,7 @@ class _Running:
 
 
 def ended_with(name: str, how: str, last_line: str) -> str:
-    """The message about a process that was needed and has ended, with the last line of its log."""
+    """Format the error message for a required process that has exited, including the last line of its log."""
     ending = f"; its log ends: {' '.join(last_line.split())[-LOG_TAIL_CHARACTERS:]}" if last_line.strip() else ""
     return f"{name} ended ({how}){ending}"
 
@@ -73,7 +73,7 @@ def how_it_ended(status: int) -> str:
 
 
 def local_environment() -> dict[str, str]:
-    """This process's environment without proxy settings, because the servers talk to each other on this machine."""
+    """Return this process's environment without proxy settings, because all the servers are local."""
     return {
         name: value
         for name, value in os.environ.items()
@@ -82,7 +82,7 @@ def local_environment() -> dict[str, str]:
 
 
 class ProcessBackend(ABC):
-    """See ``backends.base.Backend``."""
+    """The base class of playground backends that start PD and each store as child processes."""
 
     name = ""
 
@@ -101,7 +101,7 @@ class ProcessBackend(ABC):
     def _launch_store(self, place: Place) -> Launch: ...
 
     def _label(self, role: Role) -> str:
-        """The program's name for the message ``Start tikv instance: …``."""
+        """Return the program's name for the message ``Start tikv instance: …``."""
         return self.name
 
     # ---- the interface of Backend ----
@@ -204,13 +204,13 @@ class ProcessBackend(ABC):
             for running in here:
                 self._context.notify(f"{running.instance.name} quit")
 
-    # ---- inside ----
+    # ---- internals ----
 
     def _processes(self) -> list[_Running]:
         return [*([self._pd] if self._pd is not None else []), *self._stores]
 
     def _start_old(self, stores: Sequence[Instance], pd: PdHttp) -> None:
-        """Start the stores of the last run again, except those that have left the cluster since ``scale_in``."""
+        """Restart the stores of the previous run, except those whose removal from the cluster has completed."""
         self._next = max((int(instance.name.rpartition("-")[2]) + 1 for instance in stores), default=0)
         for instance in stores:
             view = answer_or(partial(pd.store, instance.store_id), None) if instance.store_id else None
@@ -282,8 +282,10 @@ class ProcessBackend(ABC):
         return _Running(instance, place, child)
 
     def _wait_up(self, wanted: list[_Running], deadline: float) -> None:
-        """Wait until the stores have joined. For some seconds after the end of a store, PD still reports it as Up, so
-        its start time is compared too."""
+        """Wait until PD reports the stores as Up.
+
+        PD still reports a dead store as Up for a few seconds, so the store's start time is checked too.
+        """
         pd = PdHttp(self.endpoints)
 
         def up() -> bool:
@@ -319,7 +321,7 @@ class ProcessBackend(ABC):
             raise ClusterError("the start was cancelled before the cluster was ready")
 
     def _why(self, running: _Running, status: int) -> str:
-        """Why a process ended, in one line: its own error message or the end of its log."""
+        """Describe why a process exited, in one line, using its error message or the end of its log."""
         running.reported = True
         reason = self._reported_problem(running.child)
         if reason:
@@ -328,11 +330,12 @@ class ProcessBackend(ABC):
         return ended_with(running.instance.name, how_it_ended(status), tail)
 
     def _reported_problem(self, child: Child) -> str:
-        """The error message that the child reported, if its program can do that."""
+        """Return the startup error that the child reported, or an empty string if its program reports none."""
         return ""
 
     def _never_joined(self, running: _Running) -> bool:
-        """Whether PD answers that it does not know this store. Otherwise the store may already have replicas."""
+        """Return whether PD confirms that the store is not registered. Otherwise, the store may already hold
+        replicas."""
         if self._context.stopping.is_set():
             return False
         views = answer_or(PdHttp(self.endpoints).stores, None)
@@ -352,7 +355,7 @@ def _port(address: str) -> int:
 
 
 def _instance(place: Place, role: Role) -> Instance:
-    """A process that has not started yet."""
+    """Build the ``Instance`` record for a process that has not started yet."""
     return Instance(
         name=place.name,
         role=role,

@@ -1,7 +1,6 @@
-"""The backend ``minicluster``: runs the embedded PD and TiKV stores. It is always available.
+"""The backend ``minicluster``: runs the embedded PD and TiKV stores as subprocesses. It is always available.
 
-The processes are started by command line. Of a TiKV configuration file, only the supported settings are used; the
-user is told which ones are ignored.
+Unsupported settings in a TiKV configuration file are ignored, and a message lists them.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ __all__ = ["MiniClusterBackend"]
 
 
 class MiniClusterBackend(ProcessBackend):
-    """See ``backends.base.Backend``."""
+    """A playground backend that runs ycsbpy's embedded implementation of PD and TiKV."""
 
     name = "minicluster"
 
@@ -38,7 +37,7 @@ class MiniClusterBackend(ProcessBackend):
 
     @staticmethod
     def availability(_spec: Spec) -> Availability:
-        """Always available."""
+        """Report the backend as available, because the embedded cluster needs no installation."""
         return Availability(available=True, why="an embedded cluster for learning and tests, not for benchmarks")
 
     def _launch_pd(self, place: Place) -> Launch:

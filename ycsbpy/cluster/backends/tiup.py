@@ -63,19 +63,19 @@ ROW = re.compile(r"^\s*(\d+)\s+(\S+)\s+(\S.*?)\s*$")
 
 
 def parse_endpoints(output: str) -> tuple[str, ...]:
-    """PD's addresses from TiUP's output; empty if it has not printed them yet."""
+    """Parse PD's addresses from TiUP's output. Return an empty tuple if TiUP has not printed them yet."""
     match = ENDPOINTS.search(ANSI.sub("", output))
     return tuple(match[1].split(",")) if match else ()
 
 
 def parse_display(text: str) -> list[tuple[int, str, str]]:
-    """The rows of ``tiup playground display``: pid, role, and uptime or exit status."""
+    """Parse the rows of ``tiup playground display`` into (pid, role, uptime or exit status)."""
     rows = [ROW.match(line) for line in ANSI.sub("", text).splitlines()]
     return [(int(row[1]), row[2], row[3]) for row in rows if row]
 
 
 def _first_failure(output: str) -> str:
-    """The message about the first process whose end TiUP reports, with the end of its log; empty if there is none."""
+    """Describe the first process exit in TiUP's output, with its last log line. Return "" if no process has exited."""
     plain = ANSI.sub("", output)
     if (ended := QUIT.search(plain)) is None:
         return ""
@@ -84,9 +84,11 @@ def _first_failure(output: str) -> str:
 
 
 def new_lines(output: str, start: int) -> tuple[list[str], int]:
-    """The complete new lines of TiUP's output from ``start`` on, as a terminal would show them, and the next position.
-    Lines with addresses are left out, because the host prints them when the cluster is ready, and so are the commands
-    that this module sends."""
+    """Return the complete lines of TiUP's output from offset ``start``, without terminal codes, and the next offset.
+
+    Address lines are skipped, because the host process prints them when the cluster is ready. Echoes of the commands
+    that this module sends are skipped too.
+    """
     end = output.rfind("\n") + 1
     if end <= start:
         return [], start
@@ -95,12 +97,12 @@ def new_lines(output: str, start: int) -> tuple[list[str], int]:
 
 
 def command_body(kind: str, **fields: Any) -> dict[str, Any]:
-    """The JSON body of a command for TiUP's playground."""
+    """Build the JSON body of a command for TiUP's playground."""
     return {"CommandType": kind, "PID": 0, "ComponentID": "", **fields}
 
 
 class TiupBackend:
-    """See ``backends.base.Backend``."""
+    """A playground backend that runs the cluster with ``tiup playground``."""
 
     name = "tiup"
 
@@ -116,11 +118,11 @@ class TiupBackend:
         self._reported = False
         self._read_to = 0
         self._change_from = 0
-        """Where TiUP's output about the current start or scale-out begins."""
+        """The offset in TiUP's output at which the current start or scale-out began."""
 
     @staticmethod
     def availability(spec: Spec) -> Availability:
-        """Whether tiup is installed. Raises ``UsageError`` if a given path is not a program."""
+        """Check that tiup is installed and usable. Raises ``UsageError`` if a given path is not executable."""
         if spec.data_dir is not None:
             return Availability(available=False, why="tiup does not support --data-dir")
         if not spec.tiup and shutil.which("tiup") is None:
@@ -244,7 +246,7 @@ class TiupBackend:
         if not spec.tag and spec.data_dir is None:
             clean_tag(self._program, self._tag, self._context.notify)
 
-    # ---- inside ----
+    # ---- internals ----
 
     def _command(self, folder: Path) -> list[str]:
         spec = self._context.spec
@@ -260,13 +262,13 @@ class TiupBackend:
         return command
 
     def _port(self, name: str, usual: int, requested: int | None) -> str:
-        """A free port. If TiUP finds a port in use, it takes another one without a message."""
+        """Reserve a free port for a server. Given a busy port, TiUP would silently choose another."""
         instances = self._context.before.instances if self._context.before is not None else ()
         before = next((int(one.address.rpartition(":")[2] or 0) for one in instances if one.name == name), 0)
         return str(self._context.ports.take(name, self._context.spec.host, usual, requested=requested, before=before))
 
     def _kv(self) -> int:
-        """The requested number of stores, or the number of stores that already have data if that is larger."""
+        """Return the requested number of stores, or the number of stores that already have data if that is larger."""
         return max(self._context.spec.kv, len(list(self._folder.glob("tikv-*"))))
 
     def _printed_endpoints(self) -> bool:
@@ -286,8 +288,9 @@ class TiupBackend:
             self._forward_output()
             if self._context.stopping.is_set():
                 raise ClusterError("the start was cancelled before the cluster was ready")
-            if _first_failure(self._output()[self._change_from :]):  # TiUP goes on without that process
-                self._context.stopping.wait(POLL_S)  # its log follows
+            # TiUP keeps running when one of its processes exits
+            if _first_failure(self._output()[self._change_from :]):
+                self._context.stopping.wait(POLL_S)  # let TiUP print the process's log
                 raise ClusterError(_first_failure(self._output()[self._change_from :]))
             status = self._status()
             if status is not None:
@@ -391,7 +394,7 @@ def _in_order(instances: dict[int, Instance], views: Sequence[StoreView]) -> dic
 
 @contextlib.contextmanager
 def _only_start() -> Iterator[None]:
-    """Hold the lock that only one playground of this user has while its TiUP starts."""
+    """Hold a per-user lock while TiUP starts, because concurrent starts would choose the same ports."""
     try:
         with statedir.Home(statedir.root().parent, "tiup.lock").held():
             yield
@@ -403,7 +406,7 @@ def _only_start() -> Iterator[None]:
 
 
 def _session(pid: int) -> int | None:
-    """The id of a process's session; None if it has ended.
+    """Return a process's session id, or None if the process has exited.
 
     In a container, the id is 0 if the session was started outside.
     """
@@ -414,12 +417,12 @@ def _session(pid: int) -> int | None:
 
 
 def tiup_home() -> Path:
-    """TiUP's folder."""
+    """Return TiUP's home folder: ``$TIUP_HOME`` or ``~/.tiup``."""
     return Path(os.environ.get("TIUP_HOME") or Path.home() / ".tiup")
 
 
 def clean_instance(topology: Topology, notify: Callable[[str], None]) -> None:
-    """Remove the data of a playground that has ended."""
+    """Remove TiUP's data for a stopped playground."""
     program = shutil.which("tiup")
     tag = PREFIX + topology.tag
     if program is not None:
@@ -463,7 +466,7 @@ def _no_proxy() -> str:
 
 
 def _flags(pid: int) -> dict[str, str]:
-    """The command-line flags of a process; empty if it has ended."""
+    """Return the command-line flags of a process, or an empty dict if it has exited."""
     if (reaper.PROC / "self").is_dir():
         try:
             words = (reaper.PROC / f"{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
