@@ -1,1 +1,1 @@
-"""What each command does, as functions that know nothing of the command line."""
+"""Implements the commands other than load and run, independently of the command-line interface."""

@@ -1,8 +1,7 @@
-"""Runs workloads while stores fail and Regions change, and adds the faults and the results of the checks to their
-report.
+"""Injects faults into a cluster while workloads run, and adds the faults and check results to the report.
 
-The faults are drawn from a seed: a store is paused, or killed and started again, or loses its connections, all leaders
-move, or a Region splits. They occur one after another, so a majority of the replicas is always available.
+The faults are generated from a seed: pause a store, kill and restart it, cut its connections, move all leaders, or
+split a Region. They never overlap, so a majority of the replicas is always available.
 """
 
 from __future__ import annotations
@@ -43,18 +42,21 @@ if TYPE_CHECKING:
 __all__ = ["REPLICATED", "Fault", "disturbed", "planned_faults", "together", "with_proofs"]
 
 REPLICATED = "every Region has its replicas and a leader"
-"""What the check of the replicas proves."""
+"""The message that a successful replication check returns."""
 
 _KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
 _FIRST_S = 2.0
 _LONGEST_S = 5.0
 _PAUSE_S = 2.0
-"""The pause after each fault is at least this long, so that the cluster can recover."""
+"""The minimum gap between faults, in seconds, so that the cluster can recover."""
 
 
 class Fault(NamedTuple):
-    """One disturbance: when it begins, what it is, how long the store is away, and a number that selects the store, the
-    leaders or the key."""
+    """A planned fault.
+
+    ``at_s`` is its start time and ``seconds`` is the store's downtime. ``choice`` is a random number that selects the
+    store, the new leaders or the split key.
+    """
 
     at_s: float
     kind: str
@@ -63,7 +65,7 @@ class Fault(NamedTuple):
 
 
 def planned_faults(seed: int, seconds: float) -> list[Fault]:
-    """Draw the faults for a run of this length. Each kind occurs once before one occurs again."""
+    """Generate the fault schedule for a run of this duration. Every kind of fault occurs before any kind repeats."""
     draw = random.Random(seed)  # noqa: S311  not for secrets
     faults: list[Fault] = []
     at_s, kinds = _FIRST_S, list[str]()
@@ -85,8 +87,11 @@ def disturbed(
     say: Say,
     keys: Sequence[bytes] = (),
 ) -> Iterator[Injector]:
-    """Cause the faults while the block runs. Paused stores always continue at the end. ``codec`` is that of the tables'
-    keys. ``keys`` are where the first table may be split, if not at those of the core workload."""
+    """Inject the faults from a background thread while the block runs. Paused stores are always resumed.
+
+    ``codec`` encodes the tables' keys. ``keys`` are the candidate split points in the first table; the default suits
+    the core workload.
+    """
     injector = Injector(playground, tables, codec, say, keys)
     thread = threading.Thread(target=injector.run, args=(faults,), name="ycsbpy-chaos")
     thread.start()
@@ -100,7 +105,7 @@ def disturbed(
 async def together(
     others: Sequence[Job], disturb: Callable[[Say], AbstractContextManager[Injector]], job: Job, **watchers: Any
 ) -> Document:
-    """Do several jobs at the same time, during the faults. Return the document of ``job`` with the faults."""
+    """Run ``job`` and ``others`` concurrently while injecting faults. Return the report of ``job``, with the faults."""
     with disturb(watchers["say"]) as injector:
         document, *_ = await asyncio.gather(
             perform_async(job, **watchers), *(perform_async(other, stop=watchers["stop"]) for other in others)
@@ -110,7 +115,7 @@ async def together(
 
 
 def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Document:
-    """Add the results of the checks to the document of a run. An interrupted run is not checked."""
+    """Run the checks and add their results to a run's report. An interrupted run is not checked."""
     if not document.phases or document.phases[-1].stopped_by == INTERRUPT:
         return document
     faults = counted(sum(event.kind == "fault" for event in document.events), "fault")
@@ -119,7 +124,7 @@ def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Docu
         try:
             proof = check()
         except YcsbpyError as error:
-            # The files to check come from the run itself, so if one cannot be used, the user's input was not wrong.
+            # The run itself wrote the checked files, so an unusable file is not a usage error.
             code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
             problems.append(make_problem(Kind.NOT_PROVEN, str(error), code))
         else:
@@ -129,7 +134,7 @@ def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Docu
 
 
 def _replicated(document: Document) -> Document:
-    """Record that the replicas are complete now, if some were still missing when the workload ended."""
+    """Record in the report that replication has recovered, if replicas were still missing when the workload ended."""
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
         return document
@@ -140,8 +145,10 @@ def _replicated(document: Document) -> Document:
 
 
 class Injector:
-    """Causes faults in a playground, at the stores that lead Regions of the tables, until ``over`` is set. ``faults``
-    are those that occurred, and ``failures`` tells which were not possible."""
+    """Injects faults into the playground stores that lead the tables' Regions, until ``over`` is set.
+
+    ``faults`` lists the injected faults, and ``failures`` has a message for each one that failed.
+    """
 
     def __init__(
         self, playground: Playground, tables: Sequence[str], codec: KeyCodec, say: Say, keys: Sequence[bytes] = ()
@@ -158,8 +165,10 @@ class Injector:
         self._pd = PdHttp(playground.endpoints)
 
     def run(self, faults: list[Fault]) -> None:
-        """Cause the faults in their order. One that is impossible is left out. One that began stays in the report, also
-        if something failed later, such as the start of a killed store."""
+        """Inject the faults in order, skipping those that are impossible.
+
+        A fault that has begun stays in the report even if a later step fails, such as restarting a killed store.
+        """
         methods = {
             "pause": self._pause,
             "kill": self._kill,
@@ -189,7 +198,10 @@ class Injector:
         self._say(self.faults[-1].text)
 
     def _store(self, fault: Fault) -> Instance:
-        """A store that leads a Region of a table, because others would not be missed. The tables take turns."""
+        """Choose a store that leads one of a table's Regions, so that the fault affects clients.
+
+        Successive calls rotate through the tables.
+        """
         stores = {store.store_id: store for store in self._playground.display().topology.instances if store.store_id}
         leaders = [region.leader for region in self._regions(next(self._turns)) if region.leader in stores]
         candidates = leaders or list(stores)
@@ -244,7 +256,7 @@ class Injector:
         raise ClusterError(f"PD lists no Region with {name}")
 
     def _regions(self, *tables: str) -> list[RegionFacts]:
-        """The Regions of the tables."""
+        """Fetch the Regions that overlap the given tables."""
         ranges = [tuple(self._codec.to_pd(f"{table}{end}".encode()) for end in ":;") for table in tables]
         return [
             region

@@ -41,7 +41,7 @@ _TRANSACTIONS = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
 class DisturbedRun(NamedTuple):
-    """The measured job, the function that does it while the faults occur, and the one that adds the checks."""
+    """A prepared chaos run: the measured job, a function that runs it under faults, and one that adds check results."""
 
     job: Job
     perform: Perform
@@ -49,7 +49,10 @@ class DisturbedRun(NamedTuple):
 
 
 class Chaos:
-    """The arguments of the command. Its playground runs while the block of ``of_built_in`` or ``of_scenario`` does."""
+    """Prepares the playground, workloads and fault schedule for ``ycsbpy chaos``.
+
+    The playground runs inside the ``with`` block of ``of_built_in`` or ``of_scenario``.
+    """
 
     def __init__(
         self,
@@ -69,7 +72,7 @@ class Chaos:
             "operationcount": "0",
             "threadcount": str(threads),
             "seed": str(seed),
-            "diagnosis": "false",  # the causes are known, and each workload would be other traffic to the next
+            "diagnosis": "false",  # the causes are known, and each workload would see the others as foreign traffic
             **(_TRANSACTIONS if transactions else {}),
         }
 
@@ -77,7 +80,10 @@ class Chaos:
     def of_built_in(
         self, check_logs: Callable[[Config, Sequence[str]], str], say: Say, show: Say
     ) -> Iterator[DisturbedRun]:
-        """Load the built-in workloads. ``check_logs`` proves that a table has the writes of its logs."""
+        """Start a playground, load the built-in workloads, and yield the prepared run.
+
+        ``check_logs`` verifies that a table contains all logged writes.
+        """
         tolerant = self._tolerant
         with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(self._spec, notify=say) as playground:
             file = self._history or Path(folder) / "history"
@@ -104,13 +110,16 @@ class Chaos:
             yield DisturbedRun(job, partial(together, others, faults), partial(with_proofs, checks))
 
     def scenario_flags(self) -> dict[str, str]:
-        """The properties that the configuration of a scenario must have."""
+        """Return the property overrides that a scenario needs for a chaos run."""
         given = (("recordcount", self._records), ("history", self._history))
         return self._common | {name: str(value) for name, value in given if value}
 
     @contextmanager
     def of_scenario(self, config: Config, say: Say) -> Iterator[DisturbedRun]:
-        """Load a scenario. Raises ``UsageError`` if it has no checks."""
+        """Start a playground, load a scenario, and yield the prepared run.
+
+        Raises ``UsageError`` if the scenario has no checks.
+        """
         require_checks(_with(config, **self._tolerant))
         with Playground(self._spec, notify=say) as playground:
             config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")

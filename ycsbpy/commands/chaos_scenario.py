@@ -1,4 +1,4 @@
-"""Prepares a scenario for ``ycsbpy chaos``, and decides whether its run can prove anything."""
+"""Validates a scenario for ``ycsbpy chaos``, and runs its data checks afterwards."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ __all__ = ["require_checks", "with_own_proofs"]
 
 
 def require_checks(config: Config) -> None:
-    """Raise ``UsageError`` if the workload cannot run, or has no check."""
+    """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""
     if workers_of(config) not in (None, "1", AUTO) and config.rank(WORKERS) >= Rank.OPTION:
         raise config.error(WORKERS, "chaos runs in one process; leave it out")
     if not Job.of("run", "tikv", config).workload.checks_table:
@@ -30,12 +30,16 @@ def require_checks(config: Config) -> None:
 
 
 def with_own_proofs(config: Config, recovered: Callable[[], str], document: Document) -> Document:
-    """Wait until the cluster has ``recovered``, and add the results of the workload's checks to the document."""
+    """Wait for the cluster to recover, run the scenario's checks, and add their results to the report."""
     return with_proofs([recovered, partial(_checked, config, document)], document)
 
 
 def _checked(config: Config, document: Document) -> str:
-    """Faults excuse failed calls, but no exceptions. And data that no operation has touched prove nothing."""
+    """Run the scenario's data checks and return their summary.
+
+    Raises ``RunError`` if an operation raised an exception, because faults only justify failed database calls. Also
+    raises it if an operation never succeeded, because checking untouched data proves nothing.
+    """
     proof, run = check_table("tikv", config), document.phases[-1]
     for error in run.errors:
         if error.error.startswith("raised_"):

@@ -26,17 +26,17 @@ __all__ = ["ComparisonResult", "compare"]
 
 
 class ComparisonResult(Comparison):
-    """What ``compare`` found. Print it, or read ``rows``, ``problems`` and ``exit_code``."""
+    """The result of ``compare``. Print it, or read ``rows``, ``problems`` and ``exit_code``."""
 
     def __repr__(self) -> str:
         return "\n".join(comparison_lines(self))
 
     def to_markdown(self) -> str:
-        """The result for a pull request."""
+        """Format the comparison as Markdown, for example for a pull request."""
         return comparison_markdown(self)
 
     def to_json(self) -> dict[str, Any]:
-        """The result as dictionaries and lists."""
+        """Return the comparison as a JSON-compatible dict."""
         return comparison_json(self)
 
     _repr_markdown_ = to_markdown

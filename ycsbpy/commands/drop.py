@@ -32,10 +32,10 @@ def drop(
     say: Say = lambda _: None,
     confirm: Callable[[str], None] | None = None,
 ) -> Dropped:
-    """Delete the table of a configuration; with ``all_keys``, also what no benchmark seems to have written.
+    """Delete the configured table. With ``all_keys``, include keys under its prefix that no benchmark seems to own.
 
-    ``confirm`` gets the question whether to go on, and may raise an exception. Raises ``UsageError`` before anything is
-    deleted, and ``ClusterError`` if there is no cluster or it fails. The same call then deletes the rest.
+    ``confirm`` receives the confirmation prompt, and may raise an exception to cancel. ``UsageError`` is only raised
+    before anything is deleted. Raises ``ClusterError`` if the cluster is missing or fails; a retry deletes the rest.
     """
     database = database_of(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.has_catalog:
@@ -56,7 +56,7 @@ async def _check(database: Database, say: Say) -> None:
 
 
 async def _question(database: Database, say: Say, *, all_keys: bool) -> str:
-    """Only the database knows what a scenario owns."""
+    """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     life = life_of(database.config)
     if life.needs_proof and database.capabilities.own_tables is not None:
         async with database.ready_to_drop(say) as (driver, config):

@@ -1,7 +1,7 @@
-"""Finds the highest rate at which a cluster meets the objectives: ``ycsbpy capacity``.
+"""Finds the highest rate at which a cluster meets the SLOs: ``ycsbpy capacity``.
 
-``statistics.capacity_search`` chooses the rates. This module runs each of them as a phase on the open driver, and
-counts the operations that miss an objective.
+``statistics.capacity_search`` chooses the rates. This module runs each rate as one phase (a *step*) on the open driver,
+and counts the *late* operations: those that miss an SLO.
 """
 
 from __future__ import annotations
@@ -68,21 +68,21 @@ __all__ = ["RateSearch", "capacity_job", "capacity_search", "check_objectives", 
 
 _PROBE_SECONDS = 2
 _SPARE = 4
-"""Use this multiple of the clients that a rate needs at low load. Clients are cheap, and service times grow."""
+"""The headroom factor over the client count needed at low load. Clients are cheap, and latency grows with load."""
 _FEWEST_CLIENTS, _MOST_CLIENTS, _MOST_THREADS = 64, 4096, 256
 _ALL_BUSY, _AS_FAST = 0.95, 1.2
 _SAME_RATE = 1.005
 _WIDE = 1.12
-"""An interval whose ends have a larger ratio gets a warning."""
+"""The high/low ratio of the result's confidence interval above which a warning is issued."""
 _LONGEST_LIMIT_NS = NS_PER_SECOND
-"""In an overloaded cluster, the waiting time grows during the whole step. It has to exceed the limit soon."""
+"""The highest latency limit that a search supports. Under overload, queueing must exceed it within one short step."""
 _CHOSEN_BY_SEARCH = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
     **dict.fromkeys(("target", "stages"), "--max-rate limits its rates"),
     "catchup": "late operations are always sent",
     "slo.abort": "it has to try rates that miss the SLOs",
 }
-"""The properties of a run that a search replaces, each with the reason or the flag to use."""
+"""The run properties that a capacity search overrides, each with a reason or the flag to use instead."""
 _NOTHING_TESTED = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
 
 
@@ -94,7 +94,7 @@ def capacity_job(
     driver: DriverBase | None = None,
     workload: Workload | None = None,
 ) -> Job:
-    """Like ``search_job``, with what the database knows about the table."""
+    """Build a capacity search job. Properties that the user did not set are read from the table's manifest."""
     make = partial(search_job, database, minutes=minutes, driver=driver, workload=workload)
     return described_job(make, database, config, driver) if workload is None else make(config)
 
@@ -102,26 +102,26 @@ def capacity_job(
 def search_job(
     database: str, config: Config, minutes: float, *, driver: DriverBase | None = None, workload: Workload | None = None
 ) -> Job:
-    """Like ``Job.of``, for a search. Raises ``UsageError``."""
+    """Build a capacity search job from the configuration alone. Raises ``UsageError`` for invalid settings."""
     if not 0 < minutes < math.inf:
         raise UsageError(f"minutes: {minutes} is not a valid duration for a search; write for example 3")
     for name, advice in _CHOSEN_BY_SEARCH.items():
-        is_usual = name == "operationcount" and config.rank(name) <= Rank.FILE  # each workload's file has one
+        is_usual = name == "operationcount" and config.rank(name) <= Rank.FILE  # every workload file sets it
         if not config.is_default(name) and not is_usual:
             config = config.with_warning(f"{config.origin(name)}: {name}: has no effect in a search; {advice}")
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
     if not config.was_set("arrivals"):
-        config = config.with_value("arrivals", "poisson", "capacity")  # users do not arrive at equal distances
+        config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random
     job = Job.of("run", database, config, driver=driver, workload=workload, paced=True)
     check_objectives(job.objectives)
     return job
 
 
 def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: float | None = None) -> Perform:
-    """Return a function that does a job like ``perform_async``, but searches for about this many minutes. ``how`` is
-    the argument of ``perform``. No step has a higher target than ``max_rate``.
+    """Return a job executor that searches for the capacity for about ``minutes``.
 
-    The document has the result in ``capacity``, and as its phase the step at the rate that was found.
+    ``how`` is the underlying executor, by default ``perform_async``. No step's target rate exceeds ``max_rate``. The
+    report has the result in ``capacity``, and its phase is the step that ran at the rate found.
     """
     if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
         raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
@@ -141,8 +141,10 @@ def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: 
 
 
 def _without_result(document: Document) -> Document:
-    """The document of a search that tested no rate to its end. It has no phases, because their rate would look like the
-    result."""
+    """Return the report for a search that completed no step.
+
+    The phases are removed, because their throughput could be mistaken for the result.
+    """
     problems = document.headlines
     if document.exit_code == Interrupted.exit_code:
         problems = (_NOTHING_TESTED,)
@@ -150,8 +152,10 @@ def _without_result(document: Document) -> Document:
 
 
 def check_objectives(objectives: Sequence[Objective]) -> tuple[Objective, ...]:
-    """Return the objectives that limit the rate: those for latencies and errors. One for the rate itself adds nothing,
-    because it is reached if no operations are late. Raises ``UsageError`` if they do not suit a search."""
+    """Return the latency and error SLOs. Raises ``UsageError`` if they are unsuitable for a capacity search.
+
+    A throughput SLO is redundant, because the target rate is reached whenever no operations are late.
+    """
     limits = tuple(objective for objective in objectives if objective.figure != "rate")
     for objective in limits:
         if not objective.allowed:
@@ -167,8 +171,11 @@ def check_objectives(objectives: Sequence[Objective]) -> tuple[Objective, ...]:
 
 @dataclass(slots=True, eq=False)
 class _Counted:
-    """What was counted at one rate. ``late`` has an entry for each objective. The time in which a step settles does not
-    count: ``settling`` has the counts at its end."""
+    """The measurements of one search step, at one target rate.
+
+    ``late`` counts the violations of each SLO. The step's initial settling period is excluded; ``settling`` has the
+    counts at the end of that period.
+    """
 
     rate: float
     late: list[Late]
@@ -186,21 +193,22 @@ class _Counted:
         return self.series[kind].latencies() if kind in self.series else LatencyCounts()
 
     def percentiles(self, kind: str, ranks: Iterable[float]) -> dict[float, int]:
-        """Latencies of one kind of operation; 0 if none succeeded."""
+        """Return latency percentiles for one kind of operation. They are 0 if no operation succeeded."""
         return percentiles(self.latencies(kind), sorted({*ranks}))
 
     def latency(self, objective: Objective) -> int:
-        """The percentile that an objective is about."""
+        """Return the measured latency at the SLO's percentile, in nanoseconds."""
         rank = float(objective.figure[1:])
         return self.percentiles(objective.kind, [rank])[rank]
 
     def missed(self, objectives: Sequence[Objective]) -> dict[Objective, Late]:
-        """The objectives with too many late operations."""
+        """Return the SLOs that this step missed, with their violation counts."""
         pairs = zip(objectives, self.late, strict=True)
         return {objective: late for objective, late in pairs if late.late > (objective.allowed or 0) * late.total}
 
     def reason(self, objectives: Sequence[Objective], shown: Objective) -> str:
-        """Why the objectives were missed; empty if they were met, or if the shown latency is visibly too high."""
+        """Explain why the step missed its SLOs. Return "" if it met them, or if the displayed latency makes it
+        obvious."""
         reasons = []
         for objective, (late, total) in self.missed(objectives).items():
             count = f"{late:,} of {total:,} {'operations' if objective.kind == TOTAL else objective.kind}"
@@ -217,14 +225,16 @@ class _Counted:
 
 
 def _late(objectives: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
-    """Count the operations that miss each objective. Failed ones miss those for latencies too, unless there is an
-    objective for errors."""
+    """Count the operations that violate each SLO.
+
+    Failed operations also count against latency SLOs, unless an error SLO covers them.
+    """
     limited = {objective.kind for objective in objectives if objective.figure == "errors"}
     return [objective.late(series, with_failed=limited.isdisjoint((TOTAL, objective.kind))) for objective in objectives]
 
 
 class _StepCounter(Silent):
-    """Counts the seconds of a step as its sink and observer, and requests a stop when the search needs no more."""
+    """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
 
     def __init__(self, step: Step, search: CapacitySearch, objectives: Sequence[Objective]) -> None:
         self.counted = _Counted(step.rate, [Late(0, 0)] * len(objectives))
@@ -233,11 +243,13 @@ class _StepCounter(Silent):
         self._search, self._objectives = search, objectives
 
     def begin(self, started_wall_ns: int) -> None:
-        """The phase begins."""
+        """Do nothing: the counter does not need the phase's start time."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Add the operations of one second to the current step. The search gets a shorter last window only if it has
-        late operations."""
+        """Add a one-second measurement window to the current step.
+
+        A shorter final window is passed to the search only if it contains SLO violations.
+        """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
         is_whole = end_ns - start_ns > NS_PER_SECOND // 2
@@ -251,14 +263,14 @@ class _StepCounter(Silent):
             self.stop.request("the search")
 
     def progress(self, progress: Progress) -> None:
-        """It follows each ``window``."""
+        """Save the running counts during the settling period, to subtract them later. Called after each ``window``."""
         window = progress.window
         if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
             self.counted.settling = replace(progress.counts, elapsed_ns=window.end_ns)
 
 
 class _OnlyProgress(Silent):
-    """Passes on the progress of the steps. Their problems are those of a cluster at its limit, and are expected."""
+    """An observer that forwards only progress. Problems are dropped, because a search overloads on purpose."""
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
@@ -268,14 +280,14 @@ class _OnlyProgress(Silent):
 
 
 class _Steps:
-    """Runs the phases of a search."""
+    """Runs the initial probe and the fixed-rate steps of a capacity search."""
 
     def __init__(self, run: PhaseRunner, order: PhaseOrder, say: Say) -> None:
         plan, driver = order.plan, order.driver
         self.stop = order.stop
         self._say = say
         self._accepted = plan.clients
-        """The most clients that the database has accepted, or those that the user asks for."""
+        """The highest client count that the database has accepted; initially the configured count."""
         self._run = run
         self.clients = max(plan.clients, _FEWEST_CLIENTS)
         self._plan = replace(
@@ -285,18 +297,18 @@ class _Steps:
             stages=(),
             catch_up="burst",
             abort_after=0.0,
-            allowed_errors=AllowedErrors(percent=100),  # they count as late operations
+            allowed_errors=AllowedErrors(percent=100),  # errors count as SLO violations instead
         )
         self._workload = self._last = order.workload
         self._driver = driver
         self._order = replace(order, observer=_OnlyProgress(order.observer), sinks=Sinks(), start=None)
         self._most_clients = max(plan.clients, _MOST_THREADS if isinstance(driver, SyncDriver) else _MOST_CLIENTS)
         self._service_ns = 0.0
-        """The shortest mean service time of a phase, which is that at low load."""
+        """The lowest mean service time of any phase so far, used as the service time at low load."""
         self._begun = 0
 
     async def probe(self, max_rate: float | None) -> Summary:
-        """Run as fast as possible, or as allowed, for a moment."""
+        """Estimate peak throughput with a short run at full speed, or at ``max_rate`` if given."""
         plan = replace(self._plan, target=max_rate, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
         return await self._phase(replace(self._order, plan=plan))
 
@@ -320,11 +332,13 @@ class _Steps:
                 self._order, plan=plan, workload=workload, stop=counter.stop, sinks=Sinks(windows=(counter,))
             )
             summary = await self._phase(order.with_observer(counter))
-        return summary if self.stop.reason else replace(summary, stopped_by="")  # each step ends when enough is counted
+        return summary if self.stop.reason else replace(summary, stopped_by="")  # stopping early is normal
 
     def clients_are_limit(self, summary: Summary) -> bool:
-        """Whether all clients were busy although the cluster was not slower than at low load, and there cannot be
-        more."""
+        """Return whether the number of clients limited the throughput.
+
+        This is the case if the count is at its maximum, all clients were busy, and service times were as at low load.
+        """
         total = summary.series.get(TOTAL)
         if total is None or self.clients < self._most_clients or not total.service.total:
             return False
@@ -349,8 +363,10 @@ class _Steps:
         return summary
 
     async def _with_other_keys(self) -> Workload:
-        """The workload with other random choices, because caches know the keys of the step before. It inserts after all
-        existing records."""
+        """Return the workload with a new seed, so that a step does not benefit from keys cached by the previous one.
+
+        Inserts continue after all existing records.
+        """
         workload = self._workload
         fresh = workload
         if workload.seed is not None:
@@ -365,7 +381,7 @@ class _Steps:
 
 
 class RateSearch:
-    """The ``Search`` of a job. It runs the steps, and returns the summary of the one that is nearest to the result."""
+    """Runs a capacity search within a job. Calling it returns the summary of the step closest to the rate found."""
 
     def __init__(
         self, objectives: Sequence[Objective], seconds: float, say: Say, max_rate: float | None = None
@@ -407,8 +423,8 @@ class RateSearch:
                 self._done.append((counter.counted, summary))
                 self._say(self._line(counter.counted))
         if limit is not Limit.CLUSTER:
-            search.repeat_step()  # forget the counts of the last step, which say nothing about the cluster
-        if limit is Limit.CLIENT:  # earlier steps that were too fast for the client say nothing either
+            search.repeat_step()  # discard the last step's counts, which did not measure the cluster
+        if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client
             search.forget_misses_above(client_rate)
             self._done = [done for done in self._done if done[0].rate <= client_rate or self._is_met(done[0])]
         if not self._done:
@@ -423,7 +439,7 @@ class RateSearch:
         return result if limiting is None else replace(result, diagnosis=self._diagnosis(limiting))
 
     def _diagnosis(self, step: Summary) -> Diagnosis | None:
-        """The diagnosis of a step, about the operations that missed their objectives. The step did not know these."""
+        """Diagnose a step again, focusing on the operations that missed their SLOs. The step ran without the SLOs."""
         known = step.diagnosis
         if known is None or not known.breakdowns:
             return known
@@ -431,7 +447,7 @@ class RateSearch:
         return diagnose_again(judged, known)
 
     def _lowest_missed(self, rate: float) -> Summary | None:
-        """The step above the result that shows what limits it."""
+        """Return the slowest step at or above ``rate`` that missed an SLO. That step reveals the bottleneck."""
         missed = [done for done in self._done if done[0].rate >= rate and not self._is_met(done[0])]
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
@@ -439,7 +455,7 @@ class RateSearch:
         return not step.missed(self._objectives)
 
     def _line(self, step: _Counted) -> str:
-        """What a step showed, for people who wait for the result."""
+        """Format a step's progress line: its rate, its latency, and whether it met the SLOs."""
         shown = _shown(self._objectives)
         reason = step.reason(self._objectives, shown)
         result = "met" if self._is_met(step) else "missed" + f": {reason}" * bool(reason)
@@ -467,8 +483,11 @@ class RateSearch:
         )
 
     def _points(self, objective: int, nearest: _Counted) -> tuple[CapacityPoint, ...]:
-        """The steps by rate. Those at nearly the same rate are one point, if they agree. The ``nearest`` step, which
-        the report shows as the run, stands alone for its point, so that both have the same figures."""
+        """Build the points of the latency-versus-rate curve, sorted by rate.
+
+        Steps with nearly the same rate and the same outcome are merged. The ``nearest`` step alone defines its point,
+        because the report also shows it as the run, and the metrics must match.
+        """
         joined: list[_Counted] = []
         for step, _ in sorted(self._done, key=lambda done: done[0].rate):
             is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE
@@ -493,12 +512,15 @@ class RateSearch:
         )
 
     def _summary_of(self, step: _Counted, whole: Summary, plan: PhasePlan) -> Summary:
-        """The summary of the seconds that were judged. ``whole`` also has those in which the step settled. It has a
-        problem if more operations failed than the user's ``plan`` allows."""
+        """Summarize a step without its settling period, which ``whole`` includes.
+
+        The summary reports a problem if more operations failed than the user's ``plan`` allows.
+        """
         summary = summary_of(counts_of(whole).since(step.settling, step.series, step.inner))
         if (known := whole.diagnosis) is not None:
             if (counters := counters_of(known)) is not None:
-                # The server has counted the settling too. Samples of its waits would blame those on the later seconds.
+                # The server's counters include the settling period. Drop its wait samples, which would be attributed to
+                # the measured seconds.
                 lag_s = counters.lag_s + step.settling.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
             summary = replace(summary, diagnosis=diagnose_again(summary, known))
@@ -509,19 +531,22 @@ class RateSearch:
 
 
 def _shown(objectives: Sequence[Objective], limiting: int = 0) -> Objective:
-    """The objective whose latencies are shown, as ``Capacity.shown_objective``."""
+    """Return the latency SLO to display: the limiting one, else the first. Matches ``Capacity.shown_objective``."""
     return next(each for each in (objectives[limiting], *objectives) if each.figure != "errors")
 
 
 def _with_mistakes(probe: Summary, plan: PhasePlan) -> Summary:
-    """The steps allow all errors, but the user's ``plan`` may not. Mistakes in the scenario replace the warnings."""
+    """Add the script errors that the user's ``plan`` forbids to the probe's summary, replacing its warnings.
+
+    The probe does not report them itself, because search phases tolerate all errors.
+    """
     if mistakes := mistakes_of(plan, probe):
         return replace(probe, problems=worst_first((*mistakes, *(one for one in probe.problems if one.exit_code))))
     return probe
 
 
 def _is_worthless(summary: Summary) -> bool:
-    """Whether the phase was interrupted, the table is empty, or its data are wrong."""
+    """Return whether the phase has a fatal problem, such as an interruption, an empty table or wrong data."""
     return bool(summary.problems and summary.problems[0].exit_code)
 
 
@@ -531,7 +556,7 @@ def _nothing_succeeded(summary: Summary) -> Problem:
 
 
 def _no_result(limit: Limit, last: Summary) -> Problem:
-    """Why no rate was tested to its end."""
+    """Return the problem that explains why the search completed no step."""
     if limit is Limit.CLIENT:
         return replace(_client_limit(last), exit_code=RunError.exit_code)
     return _NOTHING_TESTED
@@ -548,7 +573,7 @@ def _client_limit(step: Summary) -> Problem:
 
 
 def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary) -> Iterator[Problem]:
-    """What the user has to know before the result. ``last`` is the last step."""
+    """Yield the warnings and errors that qualify a search's result. ``last`` is the summary of the last step."""
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is Limit.INTERRUPT:
         found = "the result is the best rate found before the interruption"

@@ -1,4 +1,4 @@
-"""Makes the page of one report, of several ones, or of a sweep's folder: ``ycsbpy report``."""
+"""Implements ``ycsbpy report``: builds an HTML report from one or more JSON reports, or from a sweep's folder."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 __all__ = ["make_page", "write_result"]
 
 _TOLD = 50
-"""Progress is shown after this many reports."""
+"""The number of reports read between progress messages."""
 
 
 def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str:
-    """Write the page, and return its name. Killed runs are recovered first. Raises ``YcsbpyError``."""
+    """Write the HTML report and return its path. Killed runs are recovered first. Raises ``YcsbpyError``."""
     names = [recovered(name, say) for name in dict.fromkeys(names or [""])]
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
     if len(names) == 1 and folder is None and not csv_file:
@@ -52,7 +52,7 @@ def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str
 
 
 def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
-    """Write the page, and the CSV file if it has a name. Raises ``RunError``."""
+    """Write a sweep's HTML report, and its CSV file if ``csv_file`` is set. Raises ``RunError``."""
     private = any(point.is_private for point in result.points)
     write_file(page_file, sweep_report(result), private=private)
     if csv_file:
@@ -61,7 +61,7 @@ def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
 
 def _collected(names: Sequence[str], say: Say) -> SweepResult:
     points = {}
-    reports = [name for name in names if Path(name).name != STATE_FILE] or names  # as in results/*.json
+    reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
     for number, report in enumerate(read_reports(reports), 1):
         points[os.path.realpath(report.name)] = Point.of(report)
         if not number % _TOLD:

@@ -1,4 +1,4 @@
-"""Makes the job that replays a trace: how much of it is read, at which speed it runs, and what is loaded first."""
+"""Builds the job that replays a trace: decides how much to read, at what speed to run, and what to preload."""
 
 from __future__ import annotations
 
@@ -47,12 +47,15 @@ if TYPE_CHECKING:
 __all__ = ["replay_job"]
 
 _FASTEST = 300_000
-"""Operations that are read for each second of a run without a rate. A faster run repeats them, and says so."""
+"""The assumed maximum operations per second, used to decide how much of a trace to read.
+
+A faster run repeats the operations, with a warning.
+"""
 _SLOWEST = 0.001
 _SPARE = 10_000
-"""Operations that are read beyond those that a run needs, because times may be out of order."""
+"""The number of extra operations to read ahead, because timestamps may be out of order."""
 _SAMPLE = 50_000
-"""Operations that are checked first if a file is read during the run."""
+"""The number of operations validated up front when a trace is streamed during the run."""
 _FEW_WAITS, _WAITING_SHARE = 100, 0.1
 _SAY_EVERY_S = 2.0
 
@@ -69,9 +72,11 @@ def replay_job(
     driver: DriverBase | None = None,
     say: Say = lambda _: None,
 ) -> Iterator[Job]:
-    """Read a trace, which can have several files, and return the job that replays it while the block runs. ``speed``
-    is a multiple of the recorded one. ``preload`` first writes the records that the trace uses before it inserts them;
-    with ``keep_misses``, not those that were missing when it was recorded. Raises ``UsageError``."""
+    """Read a trace from one or more files, and yield the job that replays it.
+
+    ``speed`` is a multiple of the recorded speed. ``preload`` first writes the records that the trace accesses before
+    inserting them; ``keep_misses`` excludes those that were missing during recording. Raises ``UsageError``.
+    """
     files = files_of(trace)
     _check(config, speed, is_misused=keep_misses and not preload)
     if not config.integer("recordcount"):
@@ -143,7 +148,10 @@ def _check_size(store: TraceStore, config: Config) -> None:
 
 
 def _with_room(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
-    """Refuse keys and values that the database cannot hold. Columns of text get the length of the longest value."""
+    """Return the configuration with text columns widened to fit the trace's longest value.
+
+    Raises ``NotSupportedError`` if a key or value exceeds the database's limits.
+    """
     if limits.any_bytes and limits.key_bytes is None and limits.record_bytes is None:
         return config
     key, value = store.longest()
@@ -156,7 +164,7 @@ def _with_room(store: TraceStore, config: Config, limits: DataLimits, database: 
 
 
 def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float | None, say: Say) -> Iterator[Request]:
-    """The operations that a run with these limits can reach. So it can use the beginning of a trace of any length."""
+    """Yield only the trace operations that a run with these limits can reach, so that a trace may be of any length."""
     most, last_at, beyond, said = math.inf, math.inf, 0, time.monotonic()
     is_ending = False
     for count, request in enumerate(reader, 1):
@@ -166,7 +174,7 @@ def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float |
             if speed and limits.max_seconds and request.at is not None:
                 last_at = request.at + limits.max_seconds * speed
         if count >= most and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
-            most, last_at, is_ending = most + _FASTEST, request.at, True  # the rate of a second needs all of it
+            most, last_at, is_ending = most + _FASTEST, request.at, True  # read the whole second, to get its rate
         beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
         if count >= most or beyond > _SPARE:
             return
@@ -183,8 +191,7 @@ def _most_operations(limits: RunSettings) -> float:
 
 
 def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> RecordedTimes | None:
-    """Put the operations in order, and return when they are due; None if the trace does not say it, or without a
-    ``speed``."""
+    """Sort the trace's operations and return their schedule, or None without usable timestamps or a ``speed``."""
     if reader.first_unordered:
         store.sort()
     if speed is None or store.times()[0] is None:
@@ -227,8 +234,10 @@ def _why_missing(store: TraceStore, *, preload: bool) -> str:
 async def _run_replay(
     times: RecordedTimes | None, stream: TraceStream, part: int | None, why_missing: str, order: PhaseOrder
 ) -> Summary:
-    """Run the phase, and add what only a replay can say. ``part`` is the number of operations that were read, if the
-    trace has more."""
+    """Run the replay phase, and add replay-specific problems to its summary.
+
+    ``part`` is the number of operations read if the trace was only partly read, else None.
+    """
     plan, workload = order.plan, order.workload
     assert isinstance(workload, ReplayWorkload)
     workload.key_order.waits = 0
@@ -239,7 +248,7 @@ async def _run_replay(
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.kind == Kind.TARGET_MISSED), None)
         has_cause = client_is_limit(summary) or silent_ns(summary)
-        if missed is not None and not has_cause:  # its own reason takes waiting clients for slow ones
+        if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
             problems[problems.index(missed)] = target_missed(summary, Cause.POPULAR_KEYS, waited)
         elif waits >= _FEW_WAITS:
             problems.append(

@@ -42,16 +42,18 @@ READ_EVERY_RECORD = {
     "batch.size": "1",
     "absentreadfraction": "0",
 }
-"""Set ``operationcount`` to the number of records as well."""
+"""Properties that make a run read each record once. Callers must also set ``operationcount`` to the record count."""
 IGNORED = ("stages", "catchup", "maxexecutiontime", "warmuptime", "slo", "slo.abort", "allowmisses")
-"""Properties of runs that are not used, because with them a run may end before it has read every record, read some
-twice, or excuse missing ones."""
+"""Run properties that verification ignores, because they could skip records, read some twice, or tolerate misses."""
 
 
 @dataclass(frozen=True, slots=True)
 class Verification:
-    """What was found in a table, as one line of ``text``. ``error`` is ``None`` if all is well. ``records`` is how many
-    had to be read. With logs, ``wrong`` has the lost writes, and ``uncertain`` the keys with several right values."""
+    """The result of verifying a table.
+
+    ``text`` is a one-line summary, ``records`` is the number of records to check, and ``error`` is ``None`` on success.
+    With write logs, ``wrong`` has the lost writes, and ``uncertain`` has the keys with several valid values.
+    """
 
     text: str
     records: int = 0
@@ -73,8 +75,11 @@ def verify_data(
     on_workers: bool = False,
     say: Say = lambda _: None,
 ) -> Verification:
-    """Verify a table, and with ``logs`` that it has their writes. ``do`` performs the job that reads the records.
-    Raises ``YcsbpyError`` if that cannot begin, and if a check of the workload fails."""
+    """Verify a table's records. With ``logs``, verify that the table contains all logged writes.
+
+    ``do`` runs the job that reads the records. Raises ``YcsbpyError`` if the job cannot start, or if one of the
+    workload's checks fails.
+    """
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")
     config = described(database, config, driver=driver, on_workers=on_workers)
@@ -88,7 +93,7 @@ def verify_data(
     rest = Undeleted([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
         rest = undeleted(database, config, say, driver=driver)
-    if logs:  # they say which records must exist
+    if logs:  # the logs determine which records must exist
         rest = Undeleted([config], gaps=rest.gaps)
     for warning in rest.parts[0].warnings:
         say(f"warning: {warning}")
@@ -101,7 +106,7 @@ def verify_data(
 
 
 def _together(results: Sequence[Verification], rest: Undeleted) -> Verification:
-    """The result for all ranges of records, with what is in doubt first."""
+    """Merge the verification results of all record ranges. The text begins with any warning about absent records."""
     texts, error = [result.text for result in results], results[-1].error
     if len(rest.parts) > 1:
         starts = (part.integer("insertstart") for part in rest.parts)
@@ -178,7 +183,7 @@ def _error_of(check: Callable[[Document, int], object], document: Document, coun
 
 
 def _data_line(document: Document, count: int) -> str:
-    """Summarize how many of ``count`` records were found. With checked values, missing records count as wrong."""
+    """Summarize how many of ``count`` records were found. If values are verified, missing records count as wrong."""
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations
     good = f"{ended.ok:,} of {counted(count, 'record')} {'is' if count == 1 else 'are'}"

@@ -1,4 +1,4 @@
-"""Counts the money of a closed economy (``workload.closed_economy``)."""
+"""Verifies that the total account balance of the closed-economy workload (``workload.closed_economy``) is unchanged."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ if TYPE_CHECKING:
 __all__ = ["count_money"]
 
 _ROWS = 10_000
-"""Rows of one scan, so that none takes longer than an operation may."""
+"""The number of rows per scan, small enough to stay within the operation timeout."""
 
 
 async def count_money(database: str, config: Config, say: Callable[[str], None] = lambda _: None) -> str:
-    """Read all accounts, and return one line about their total. Raises ``DataIntegrityError`` if it is not that of the
-    start."""
+    """Sum all account balances and return a one-line summary. Raises ``DataIntegrityError`` if the total has
+    changed."""
     if config.text("workload") != CLOSED_ECONOMY:
         raise UsageError("this workload has no accounts; write -P closedeconomy")
     accounts = config.integer("recordcount")
-    # The count in a file need not be what has run.
+    # Ignore the count in a workload file, which may differ from what actually ran.
     operations = config.integer("operationcount") if config.rank("operationcount") >= Rank.OPTION else 0
     async with connected(database, config, say, may_start=False) as driver:
         if not isinstance(driver, Driver):

@@ -1,4 +1,4 @@
-"""Checks that one order of the calls in a history explains all answers: ``ycsbpy verify history``."""
+"""Checks that a recorded history is linearizable: ``ycsbpy verify history``."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ __all__ = ["check_history"]
 
 
 def check_history(file: Path, show: Callable[[str], None]) -> str:
-    """Check a history, show the calls that contradict each other, and return the result. Raises ``DataIntegrityError``
-    if there are any."""
+    """Check that a history file is linearizable, and return a one-line summary.
+
+    If it is not, passes the conflicting calls to ``show`` and raises ``DataIntegrityError``.
+    """
     history, is_complete = read_history(file)
     violations, calls, records = find_violations(history)
     for violation in violations:
@@ -41,7 +43,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
 
 
 def _call_lines(calls: Sequence[Call]) -> list[str]:
-    """Describe calls in the order of their beginnings, with times relative to the first one."""
+    """Format calls in order of start time, with times relative to the first call."""
     origin = calls[0].began_ns
     lines = []
     for call in calls:

@@ -7,9 +7,9 @@ The steps are: start, load, verify replication, load more, verify again, scale o
     proof = walk(Plan(records=1_000, more_records=100_000, add=2), notify=print)
     assert proof.good
 
-Each step records its expectation, its result, its duration and detailed facts. The walk ends at the first step that
-fails, whose fact ``logs`` is a folder with the servers' logs. The cluster is always stopped, even if this process is
-killed, unless ``keep`` is set.
+Each step records its expectation, result, duration and details. The walk ends at the first failed step, whose
+``facts["logs"]`` is a folder with the servers' logs. Unless ``keep`` is set, the cluster is always stopped, even if
+this process is killed.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ REPLICATED_WITHIN_S = 120.0
 STOP_GRACE_S = 30.0
 GIVE_UP_S = 60.0
 PART_OF_A_SECOND = 0.5
-"""Shorter windows are ignored, because they have too few operations to be compared with full seconds."""
+"""The minimum length of a measurement window, in seconds. Shorter ones have too few operations to compare."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,13 +90,17 @@ class Plan:
 
     @property
     def all_records(self) -> int:
-        """The final number of records."""
+        """The number of records after both loads."""
         return max(self.records, self.more_records)
 
 
 @dataclass(slots=True)
 class Step:
-    """One step. ``saw`` is its result in a sentence; ``facts`` has the details for JSON."""
+    """One step of the tutorial.
+
+    ``expects`` and ``saw`` describe the expected and the observed result. ``good`` is true if the step passed, and
+    ``facts`` has the details for the JSON report.
+    """
 
     name: str
     expects: str
@@ -104,13 +108,13 @@ class Step:
     good: bool = False
     seconds: float = 0.0
     ended_at_s: float = 0.0
-    """In seconds on the proof's timeline."""
+    """The step's end time, in seconds since the start of ``Proof.timeline``."""
     facts: dict[str, Any] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
 class Proof:
-    """The results of a walk. ``error`` is set if it ended early. ``timeline`` has PD's counts over the whole time."""
+    """The results of ``walk``. ``error`` is set if a step failed. ``timeline`` has PD's Region counts over time."""
 
     plan: Plan
     steps: list[Step] = field(default_factory=list)
@@ -123,7 +127,7 @@ class Proof:
         return self.error is None and bool(self.steps) and all(step.good for step in self.steps)
 
     def to_json(self) -> dict[str, Any]:
-        """For ``--json``."""
+        """Return the results as a JSON-compatible dict, as written by ``--json``."""
         return {
             **Format("walk document").marker,
             "good": self.good,
@@ -185,7 +189,7 @@ class _Walker:
         self._playground._failure_logs = self._logs  # noqa: SLF001  hidden from users
 
     def keep_logs(self) -> None:
-        """Save the servers' logs after a failed step, and say where they are."""
+        """Save the servers' logs after a failed step, and report their location."""
         with suppress(ClusterError):  # a playground that did not start has saved them itself
             topology = self._playground.topology
             save_logs(Path(topology.data_dir), topology.instances, self._logs)
@@ -347,7 +351,7 @@ class _Walker:
         return document
 
     def _command(self, report: Path) -> list[str]:
-        """The command line of a run that continues until it is stopped."""
+        """Build the command line of the background workload, which runs until it is stopped."""
         values = {
             **self._properties(), "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
             "maxexecutiontime": int(self.plan.timeout_s) + 600,
@@ -385,10 +389,10 @@ def _facts(snapshot: Snapshot) -> dict[str, Any]:
 
 
 def during_facts(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
-    """Summarize the workload while stores joined: counts and service times in microseconds, in total and per second.
-    The times of a second in which nothing succeeded are ``None``.
+    """Summarize the workload during scale-out: operation counts and service times, in total and per second.
 
-    ``at_s`` and ``joined_s`` are on the timeline's clock; ``timeline_began_at`` is its start in seconds since 1970.
+    Service times are in microseconds, and ``None`` for a second without successes. ``at_s`` and ``joined_s`` are
+    relative to the timeline's start, whose Unix time is ``timeline_began_at``.
     """
     ended = phase.accounting
     began_s = phase.started_wall_ns / NS_PER_SECOND - timeline_began_at

@@ -25,11 +25,11 @@ PICTURES = {
     "replication again": "After the second load",
     "scale out": "After the scale-out",
 }
-"""The steps whose final state is shown, as in TiKV's tutorial, and their titles."""
+"""The column titles of the tutorial steps after which the Region distribution is shown."""
 
 
 def walk_report(proof: Proof) -> str:
-    """The HTML document."""
+    """Render the results of ``ycsbpy walk`` as an HTML page."""
     parts = [_head(proof)]
     during = next((step.facts["during"] for step in proof.steps if "during" in step.facts), None)
     if during is not None:
@@ -78,7 +78,7 @@ def _step(number: int, step: Step) -> str:
 
 
 def _during(during: dict[str, Any], timeline: Timeline) -> str:
-    """The results of clients while stores joined, and the Regions that moved meanwhile."""
+    """Render the HTML section on throughput, latency and Region movement during scale-out."""
     counts = (
         f"{during['ok']:,} operations of workload A succeeded ({during['throughput']:,.0f} per second), "
         f"{during['failed']:,} failed, {during['unknown']:,} had an unknown outcome, {during['not_found']:,} found no "
@@ -110,7 +110,7 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
 
 
 def _regions(proof: Proof, *, with_chart: bool) -> str:
-    """The distribution of Regions after the main steps, and over time unless the page has that chart already."""
+    """Render the HTML section on Region distribution after the main steps; ``with_chart`` adds a chart over time."""
     replicas = {step.name: _replicas_after(step, proof.timeline) for step in proof.steps if step.name in PICTURES}
     replicas = {name: by_store for name, by_store in replicas.items() if by_store}
     if not replicas:
@@ -129,10 +129,11 @@ def _regions(proof: Proof, *, with_chart: bool) -> str:
 
 
 def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:
-    """How many Region replicas each store had when the step checked the cluster.
+    """Return each store's number of Region replicas at the time when the step checked the cluster.
 
-    The end of the step would be too late, because PD goes on moving replicas. If the step has failed before its check,
-    the counts are the last ones in the timeline."""
+    The end of the step would be too late, because PD keeps moving replicas. If the step failed before its check, the
+    last counts in the timeline are used.
+    """
     if "stores" in step.facts:
         return {store["id"]: store["regions"] for store in step.facts["stores"]}
     samples = timeline.until(step.ended_at_s).samples
