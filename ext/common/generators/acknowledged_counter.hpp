@@ -31,13 +31,13 @@
 
 namespace ycsbpy {
 
-/// Offsets start at 0. All methods are thread-safe.
+/// Issues insert offsets from 0, and tracks the prefix of completed inserts. All methods are thread-safe.
 template <std::size_t kWords>
 class AcknowledgedCounterOf {
     static_assert(std::has_single_bit(kWords));
 
   public:
-    /// `issued` offsets have been issued before.
+    /// Start with `issued` offsets already issued.
     explicit AcknowledgedCounterOf(std::uint64_t issued = 0) : _issued(issued) {}
     AcknowledgedCounterOf(const AcknowledgedCounterOf&) = delete;
     AcknowledgedCounterOf& operator=(const AcknowledgedCounterOf&) = delete;
@@ -47,7 +47,7 @@ class AcknowledgedCounterOf {
 
     [[nodiscard]] std::uint64_t issued() const noexcept { return _issued.load(std::memory_order_relaxed); }
 
-    /// All offsets below this one have completed.
+    /// The length of the completed prefix: all inserts with lower offsets have completed.
     [[nodiscard]] std::uint64_t prefix() const noexcept { return _prefix.load(std::memory_order_acquire); }
 
     /// Report that the insert with this offset has completed, and whether it succeeded. Ignores offsets that were never
@@ -95,7 +95,7 @@ class AcknowledgedCounterOf {
     }
     [[nodiscard]] static constexpr bool ends_are_ones(std::uint64_t word) noexcept { return (word / kWords) % 2 == 0; }
 
-    /// Whether a word can use its place in the ring: all offsets of the word one lap earlier must have completed.
+    /// Whether a word's slot in the ring is free: all offsets of the word one lap earlier must have completed.
     [[nodiscard]] bool fits(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
     void mark(std::uint64_t word, std::uint64_t bits) noexcept {
@@ -107,7 +107,7 @@ class AcknowledgedCounterOf {
         }
     }
 
-    /// How many offsets in a row have completed from `prefix` on, up to the end of its word.
+    /// Count the consecutive completed offsets from `prefix` to the end of its 64-bit word.
     [[nodiscard]] std::uint64_t ended_from(std::uint64_t prefix) const noexcept {
         const std::uint64_t word = prefix / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
@@ -170,7 +170,7 @@ class AcknowledgedCounterOf {
     std::map<std::uint64_t, std::uint64_t> _failed;  // word → its bits
 };
 
-/// Up to 65,536 inserts in flight need no mutex.
+/// The counter's default size, in which up to 65,536 inserts in flight need no mutex.
 using AcknowledgedCounter = AcknowledgedCounterOf<1024>;
 
 }  // namespace ycsbpy

@@ -30,7 +30,7 @@ class Digester {
   public:
     explicit Digester(const OperationSource& source) : _source(source) {}
 
-    /// Draw `count` operations from number `first` on and return their digest. Inserts are acknowledged immediately.
+    /// Generate `count` operations from number `first` on and return their digest. Inserts are acknowledged at once.
     [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {
         std::uint64_t digest = 0;
         for (std::uint64_t done = 0; done < count;) {
@@ -52,8 +52,8 @@ class Digester {
   private:
     static constexpr std::size_t kBlock = 32;
     static constexpr std::size_t kHeader = 48;
-    /// Drawing an operation is a long chain of dependent instructions, and so is writing its key. In batches, the CPU
-    /// can execute the chains of several operations in parallel.
+    /// Operations generated per batch. Generating an operation or its key is a long chain of dependent instructions,
+    /// and batching lets the CPU execute several chains in parallel.
     static constexpr std::size_t kBatch = 32;
 
     /// Serialise the operation to `_buffer`, followed by a block of zeros. Returns the size without the zeros.

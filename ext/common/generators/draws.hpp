@@ -15,7 +15,7 @@
 
 namespace ycsbpy {
 
-/// The Zipf distributions that were used last. Their constants take several times as long as a draw.
+/// Caches recently used Zipf distributions, because computing their constants costs as much as several samples.
 class ZipfCache {
   public:
     [[nodiscard]] const ExactZipf& of(std::uint64_t n, double exponent) noexcept {
@@ -47,7 +47,7 @@ class Draws {
     [[nodiscard]] double random() noexcept { return unit(_rng.next()); }
     [[nodiscard]] std::uint64_t uniform(std::uint64_t n) noexcept { return below(_rng.next(), n); }
 
-    /// The index of a weight. `sums` are the running sums of the weights; the last one is above 0.
+    /// Choose a random index by weight. `sums` are the cumulative weights; the last one must be above 0.
     [[nodiscard]] std::size_t weighted(const std::vector<double>& sums) noexcept {
         const double u = random();
         const auto found = std::ranges::partition_point(sums, [&](double sum) { return sum / sums.back() <= u; });
@@ -70,7 +70,7 @@ class Draws {
         _rng.skip(values::draws(length));
     }
 
-    /// Each draw gives eight characters: the first digits of draw / 2^64 in base 62.
+    /// Write random letters and digits. Each random word gives eight: the first digits of word / 2^64 in base 62.
     void fill_text(char* out, std::size_t length) noexcept {
         static constexpr char kCharacters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
         static constexpr std::uint64_t kBase = sizeof kCharacters - 1;

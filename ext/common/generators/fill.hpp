@@ -23,7 +23,7 @@ namespace ycsbpy::values {
 /// Writes exactly `length` bytes, drawn from the generator (state, gamma), and returns their end.
 using Fill = char* (*)(std::uint64_t state, std::uint64_t gamma, char* out, std::size_t length);
 
-/// Convert one draw to eight characters from space to underscore.
+/// Convert one random word to eight characters from space to underscore.
 [[nodiscard]] constexpr std::uint64_t printable(std::uint64_t draw) noexcept {
     return (draw & 0x3F3F3F3F3F3F3F3F) + 0x2020202020202020;
 }

@@ -16,7 +16,8 @@
 
 namespace ycsbpy {
 
-/// Each thread needs its own, because it caches constants that depend on the number of records.
+/// Chooses the record that an operation accesses. Each thread needs a copy, because it caches constants that depend on
+/// the number of records.
 class KeyChooser {
   public:
     explicit KeyChooser(const WorkloadSpec& spec) noexcept
@@ -30,8 +31,8 @@ class KeyChooser {
           _permuted(permuted_ranks()),
           _exponential(exponential_of(spec)) {}
 
-    /// The position for operation `number`. Positions of failed inserts (holes) are drawn again, up to `kTries` times.
-    /// Then a loaded position is used, if one is left.
+    /// Choose the record position for operation `number`. If it hits a failed insert (a hole), sample again up to
+    /// `kTries` times, and then fall back to a loaded record, if one is left.
     [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
         const LiveKeys::Range live = keys.range();
         if (live.size() == 0) {
@@ -103,13 +104,13 @@ class KeyChooser {
         return range.front + below(rng.next(), range.size());
     }
 
-    /// Draw a rank from YCSB's distribution and hash it to a place.
+    /// Choose a record by sampling a rank from YCSB's Zipfian distribution and hashing it to a slot.
     [[nodiscard]] std::uint64_t scrambled(SplitMix64& rng, LiveKeys::Range live) noexcept {
         fit_places(live);
         return until_live(live, [&] { return _hashed.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
-    /// Draw a rank from the exact distribution. Each rank has its own place.
+    /// Choose a record by sampling a rank from the exact Zipf distribution. No two ranks share a slot.
     [[nodiscard]] std::uint64_t scattered(SplitMix64& rng, LiveKeys::Range live) noexcept {
         fit_places(live);
         return until_live(live, [&] {
@@ -118,8 +119,8 @@ class KeyChooser {
         });
     }
 
-    /// With a chosen exponent, the loaded records have the first ranks. A steep distribution would lose its shape if
-    /// these went to records that are not inserted yet.
+    /// The number of popularity ranks that are shuffled. With a custom exponent, the top ranks are kept for the loaded
+    /// records: a steep distribution would lose its shape if they went to records that are not inserted yet.
     [[nodiscard]] std::uint64_t permuted_ranks() const noexcept {
         return _exact_zipf.exponent() == kTheta ? _places.count() : std::max<std::uint64_t>(1, _loaded);
     }
@@ -131,7 +132,7 @@ class KeyChooser {
         }
     }
 
-    /// Draw places until one has a live record. After `kTries` draws, map the last place to a live record.
+    /// Sample slots until one has a live record. After `kTries` attempts, map the last slot to a live record.
     template <class DrawPlace>
     [[nodiscard]] std::uint64_t until_live(LiveKeys::Range live, DrawPlace&& draw_place) const noexcept {
         std::uint64_t place = 0;

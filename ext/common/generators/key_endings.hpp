@@ -1,5 +1,5 @@
-// What follows the number in a key: letters up to the key's length, and the mark of an absent key. Definition:
-// drawing.md, section 4.
+// Writes the suffix after the number in a key: letters that pad the key to its length, and the marker of a deliberately
+// absent key. Definition: drawing.md, section 4.
 #pragma once
 
 #include <cstddef>
@@ -25,8 +25,8 @@ class KeyEndings {
 
     [[nodiscard]] bool has_any(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
 
-    /// Complete a key that has `size` bytes so far, and return its length. It does not depend on the seed, so that
-    /// every run finds the records of a load.
+    /// Append the suffix to a key of `size` bytes, and return the new length. The suffix does not depend on the seed,
+    /// so that every run finds the records of a load.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsent), kGolden);
         const std::size_t length = _min + (_is_zipfian ? _zipf.rank(rng) - 1 : below(rng.next(), _zipf.ranks()));

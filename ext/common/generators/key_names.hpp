@@ -35,7 +35,7 @@ inline constexpr std::uint64_t kFnvPrime = 1099511628211;
     return (hash >> 63) != 0 ? 0 - hash : hash;
 }
 
-/// Like `fnv64`, but highest byte first. Same as go-ycsb's util.Hash64.
+/// The absolute value of FNV-1a over the eight bytes of a number, highest byte first. Same as go-ycsb's util.Hash64.
 [[nodiscard]] constexpr std::uint64_t fnv64_big_endian(std::uint64_t number) noexcept {
     return fnv64(__builtin_bswap64(number));
 }

@@ -1,4 +1,4 @@
-// Draws the lengths of scans and of field values. Definition: drawing.md, section 5.
+// Samples the lengths of scans and of field values. Definition: drawing.md, section 5.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@
 
 namespace ycsbpy {
 
-/// Number of records that a scan requests.
+/// Samples the number of records that a scan requests.
 class ScanLengths {
   public:
     explicit ScanLengths(const WorkloadSpec& spec) noexcept
@@ -33,7 +33,7 @@ class ScanLengths {
     ExactZipf _zipf;
 };
 
-/// Number of bytes in a value.
+/// Samples the number of bytes in a field's value.
 class FieldLengths {
   public:
     explicit FieldLengths(const WorkloadSpec& spec)

@@ -39,7 +39,7 @@ class LiveKeys {
     }
 
     [[nodiscard]] Range range() const noexcept {
-        const std::uint64_t front = _front.load(std::memory_order_acquire);  // first: never exceeds a later limit
+        const std::uint64_t front = _front.load(std::memory_order_acquire);  // read first, so it is at most the limit
         return {front, limit()};
     }
 
@@ -52,7 +52,7 @@ class LiveKeys {
         return position < _loaded ? loaded_record_at(position) : _firstinsert + _numbers.overall(position - _loaded);
     }
 
-    /// The record that the next delete gets.
+    /// The oldest live record, which the next delete removes.
     [[nodiscard]] std::uint64_t oldest() { return record_at(_front.load(std::memory_order_acquire)); }
 
     [[nodiscard]] bool any_holes() const noexcept { return _inserts.any_failed(); }
@@ -60,11 +60,11 @@ class LiveKeys {
         return position >= _loaded && _inserts.failed(position - _loaded);
     }
 
-    /// Count an operation that asks for a hole, because no other position was found.
+    /// Count an operation that targets a record whose insert failed, because no other record was found.
     void count_chosen_hole() noexcept { _chosen_holes.fetch_add(1, std::memory_order_relaxed); }
     [[nodiscard]] std::uint64_t chosen_holes() const noexcept { return _chosen_holes.load(std::memory_order_relaxed); }
 
-    /// The record for the next insert.
+    /// Allocate the record number for the next insert.
     [[nodiscard]] std::uint64_t take_insert() { return _firstinsert + _numbers.overall(_inserts.issue()); }
 
     /// The record for the next delete: the oldest live record, which is removed from the range. If there is none,
@@ -90,15 +90,15 @@ class LiveKeys {
 
     // The inserts of this load generator are counted from 0, in the order in which they are issued.
 
-    /// The number of inserts before the first one that has not ended.
+    /// The number of finished inserts, up to the first pending one.
     [[nodiscard]] std::uint64_t settled() const noexcept { return _inserts.prefix(); }
 
-    /// The inserts from `start` to before `stop` that were not acknowledged.
+    /// The ranges of failed inserts within [start, stop).
     [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
         return _inserts.failed_runs(start, stop);
     }
 
-    /// The records of the inserts from `start` to before `stop`, also of those that are not issued yet.
+    /// The record numbers that the inserts [start, stop) write, including inserts that are not issued yet.
     [[nodiscard]] Runs records_of(std::uint64_t start, std::uint64_t stop) {
         Runs records;
         while (start < stop) {

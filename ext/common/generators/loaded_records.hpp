@@ -10,7 +10,7 @@
 
 namespace ycsbpy {
 
-/// All methods are thread-safe. If several load generators share the load, only the records of this one count.
+/// Tracks which inserts of this shard of a load have finished. All methods are thread-safe.
 class LoadedRecords {
   public:
     explicit LoadedRecords(const WorkloadSpec& spec)
@@ -27,17 +27,17 @@ class LoadedRecords {
         _written.settle(own, ok);
     }
 
-    /// The number of records that were all written, in the order of the load. It stops before the first failed one.
+    /// The number of records written, up to the first failed or pending insert.
     [[nodiscard]] std::uint64_t count() const noexcept {
         const std::uint64_t written =
             _written.prefix();  // first, because a failure is stored before the prefix passes it
         return std::min(written, _first_failed.load());
     }
 
-    /// The number of records, in the order of the load, whose inserts have all ended, also if they have failed.
+    /// The number of finished inserts, successful or not, up to the first pending one.
     [[nodiscard]] std::uint64_t settled() const noexcept { return _written.prefix(); }
 
-    /// The failed inserts among those from `start` to before `stop`, counted as in `count`.
+    /// The ranges of failed inserts within [start, stop). This shard's inserts are numbered from 0.
     [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
         return _written.failed_runs(start, stop);
     }

@@ -26,7 +26,8 @@ class KindMix {
         }
     }
 
-    /// Choose a kind from one draw. The bound of the last kind is not compared, because rounding may leave it below 1.
+    /// Choose a kind of operation from one random word. The last bound is not compared, because rounding may leave it
+    /// below 1.
     [[nodiscard]] OpKind choose(std::uint64_t draw) const noexcept {
         const double u = unit(draw);
         for (std::size_t i = 0; i + 1 < _count; ++i) {
@@ -37,7 +38,7 @@ class KindMix {
         return _entries[_count - 1].kind;
     }
 
-    /// The range of `unit(draw)` in which `choose` returns a kind.
+    /// The part of the interval [0, 1) of random numbers that selects one kind of operation.
     struct Share {
         double from;
         double until;

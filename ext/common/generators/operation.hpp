@@ -1,9 +1,9 @@
-// One operation that was drawn from the workload, without the bytes of its key and values.
+// One generated operation, without the bytes of its key and values.
 //
-// Drawing an operation determines its kind, record and fields, the length of each value, and the generator state for
-// each value's bytes. To send the operation, a caller asks `OperationSource` for the sizes, reserves space in its own
+// Generating an operation determines its kind, record and fields, the length of each value, and the generator state for
+// each value's bytes. To send the operation, a caller gets the sizes from `OperationSource`, reserves space in its own
 // buffer, and lets `OperationSource` write the key and the values there. So the bytes are generated in place and never
-// copied. An operation that Python has drawn is *given*: it has its bytes with it.
+// copied. An *external* operation, generated in Python, carries its bytes instead.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ enum class OpKind : std::uint8_t { read = 0, update = 1, insert = 2, scan = 3, r
 inline constexpr std::size_t kOpKinds = 6;
 inline constexpr std::int32_t kAllFields = -1;
 
-/// Added to the number of a record, it stands for a key next to the record's that is never written.
+/// A flag in a record number. It selects a key that sorts next to the record's key and is never written.
 inline constexpr std::uint64_t kAbsent = std::uint64_t{1} << 63;
 [[nodiscard]] constexpr bool is_absent(std::uint64_t record) noexcept {
     return record >= kAbsent;
@@ -28,30 +28,30 @@ inline constexpr std::uint64_t kAbsent = std::uint64_t{1} << 63;
 
 /// A value to write: its field, its length, and the generator state from which its bytes are drawn.
 struct ValuePlan {
-    std::uint64_t state;  ///< in a given operation: where the value begins in `given`
+    std::uint64_t state;  ///< in an external operation: the value's offset in `given`
     std::uint32_t field;
     std::uint32_t length;
 };
 
 struct Operation {
     std::uint64_t number = 0;
-    std::uint64_t record = 0;  ///< record number, before hashing; in a given operation: a hash of the key
+    std::uint64_t record = 0;  ///< record number, before hashing; in an external operation: a hash of the key
     std::uint64_t gamma = 1;   ///< increment of the operation's generator, for the bytes of its values
     OpKind kind = OpKind::read;
     bool reads = false;                    ///< true for read, scan and read-modify-write
     std::int32_t read_field = kAllFields;  ///< the field to read, if `reads`
     std::uint64_t scan_length = 0;
-    std::vector<ValuePlan> values;  ///< the values to write; in field order, unless they are given
+    std::vector<ValuePlan> values;  ///< the values to write; in field order, except in an external operation
 
     bool is_given = false;
-    std::vector<char> given;  ///< the key, and then the values
+    std::vector<char> given;  ///< an external operation's key, followed by its values
     std::size_t key_size = 0;
-    std::vector<std::uint32_t> given_fields;  ///< instead of `read_field`
-    std::uint64_t ttl = 0;                    ///< of an insert into TiKV, in seconds; 0: that of the phase
+    std::vector<std::uint32_t> given_fields;  ///< the fields that an external operation reads; replaces `read_field`
+    std::uint64_t ttl = 0;                    ///< time to live of a TiKV insert, in seconds; 0: the phase's default
 
     [[nodiscard]] std::string_view given_key() const noexcept { return {given.data(), key_size}; }
 
-    /// None stands for all.
+    /// The numbers of the fields to read. An empty span means all fields.
     [[nodiscard]] std::span<const std::uint32_t> fields_to_read() const noexcept {
         if (read_field == kAllFields) {
             return given_fields;
@@ -59,7 +59,7 @@ struct Operation {
         return {reinterpret_cast<const std::uint32_t*>(&read_field), 1};
     }
 
-    /// Whether it writes the first `count` fields in their order, and no others.
+    /// Whether the operation writes exactly the first `count` fields, in order.
     [[nodiscard]] bool writes_just(std::size_t count) const noexcept {
         for (std::size_t place = 0; is_given && place < values.size(); ++place) {
             if (values[place].field != place) {

@@ -32,10 +32,10 @@
 
 namespace ycsbpy {
 
-/// What is known in advance about the operations that Python gives.
+/// The field names and example operations of a workload that is generated in Python.
 struct GivenOutline {
     std::vector<std::string> field_names;  ///< the configured ones come first
-    std::vector<Operation> examples;       ///< of the first operations, one for each kind and choice of fields
+    std::vector<Operation> examples;       ///< one early operation for each kind and set of fields
 };
 
 class OperationSource {
@@ -55,7 +55,7 @@ class OperationSource {
           _names(spec.keyprefix, spec.zeropadding, spec.key_order),
           _endings(spec) {}
 
-    /// A source that draws nothing, and only writes the keys and values of given operations.
+    /// Create a source that only serialises the keys and values of operations generated in Python.
     [[nodiscard]] static OperationSource for_given(std::vector<std::string> fields, bool blind_updates,
                                                    std::shared_ptr<const GivenOutline> outline) {
         WorkloadSpec spec;
@@ -68,15 +68,16 @@ class OperationSource {
         return source;
     }
 
-    /// Null if this source draws.
+    /// The fields and examples of the operations from Python; null if this source generates its own.
     [[nodiscard]] const GivenOutline* outline() const noexcept { return _outline.get(); }
 
-    /// The name of each field by its number. Given operations may use more fields than are configured.
+    /// The name of each field by its number. Operations from Python may use more fields than are configured.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
         return _outline == nullptr ? _spec->fieldnames : _outline->field_names;
     }
 
-    /// Draw operation `number` of a domain. Inserts and deletes of the run and the warm-up advance the shared counters.
+    /// Generate operation `number` of a phase. Inserts and deletes of the run and the warm-up advance the shared
+    /// counters.
     void draw(Domain domain, std::uint64_t number, Operation& op) {
         op.number = number;
         op.values.clear();
@@ -90,8 +91,8 @@ class OperationSource {
         decide(_mix.choose(rng.next()), rng, number, op);
     }
 
-    /// Draw operation `number` with the given kind instead of a random one. Used for batches, where all rows have the
-    /// kind of the first.
+    /// Generate operation `number` with the given kind instead of a random one. Used for batches, where all rows have
+    /// the kind of the first.
     void draw_as(OpKind kind, Domain domain, std::uint64_t number, Operation& op) {
         if (domain == Domain::load) {
             draw(domain, number, op);
@@ -112,7 +113,7 @@ class OperationSource {
         return _endings.has_any(record) ? _endings.append(record, out, size) : size;
     }
 
-    /// The key of an operation. It may be written to `room`, like that of `write_key`.
+    /// Return the key of an operation. It may be written to `room`, which must have `key_room()` bytes.
     [[nodiscard]] std::string_view key_of(const Operation& op, char* room) const noexcept {
         return op.is_given ? op.given_key() : std::string_view(room, write_key(op.record, room));
     }
@@ -133,7 +134,7 @@ class OperationSource {
         return std::fill_n(end, filler, ' ');
     }
 
-    /// Give values other random bytes, and change nothing else. Later copies have the same seed.
+    /// Set a separate seed that affects only the bytes of values. Later copies inherit it.
     void seed_values(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
 
     /// Exact encoded size of the operation's values as one row.
@@ -156,7 +157,7 @@ class OperationSource {
         return out;
     }
 
-    /// Report the result of an insert: to the other copies, so that they read the record, or to `loaded`.
+    /// Report the result of an insert. This advances a load's progress, or makes the record readable in a run.
     void acknowledge(Domain domain, const Operation& op, bool ok) {
         if (domain == Domain::load) {
             _loaded->acknowledge(op.number, ok);

@@ -14,7 +14,7 @@ namespace ycsbpy {
 
 class Permutation {
   public:
-    /// For 0 < n <= 2^62.
+    /// Create a permutation of [0, n), for 0 < n <= 2^62.
     explicit constexpr Permutation(std::uint64_t n) noexcept : _n(n) {
         while (std::uint64_t{1} << (2 * _half_bits) < n) {
             ++_half_bits;
@@ -22,7 +22,7 @@ class Permutation {
         _mask = (std::uint64_t{1} << _half_bits) - 1;
     }
 
-    /// The image of x; x < n.
+    /// Return the permuted value of x; x < n.
     [[nodiscard]] constexpr std::uint64_t of(std::uint64_t x) const noexcept {
         do {
             x = step(x);

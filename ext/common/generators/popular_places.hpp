@@ -1,9 +1,9 @@
-// Maps popularity ranks to records, by way of "places". Definition: drawing.md, section 4.
+// Maps popularity ranks to records through a range of slots. Definition: drawing.md, section 4.
 //
-// A rank is mapped to a place, and a place to a record. There are additional places for the records that the run is
+// A rank is mapped to a slot, and a slot to a record. There are additional slots for the records that the run is
 // expected to insert, so that inserts do not change which records are popular. A run with a time limit may expect many
-// more inserts than there are records, so that nearly all places would be empty. The number of places is therefore
-// limited to ten per loaded record, and doubles when there are more live records than places.
+// more inserts than there are records, so that nearly all slots would be empty. The number of slots is therefore
+// limited to ten per loaded record, and doubles when there are more live records than slots.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,7 @@ class PopularPlaces {
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
 
-    /// Adjust the number of places to `live` records. Returns whether the number has changed.
+    /// Adjust the number of slots to `live` records. Returns whether the number has changed.
     bool fit(std::uint64_t live) noexcept {
         if (live <= _count && live >= _least) [[likely]] {
             return false;
@@ -35,7 +35,7 @@ class PopularPlaces {
         return true;
     }
 
-    /// The first position from `front` on that belongs to this place. Position p belongs to place p modulo `count()`.
+    /// The first record position from `front` on that maps to this slot. Position p maps to slot p modulo `count()`.
     [[nodiscard]] std::uint64_t position_from(std::uint64_t front, std::uint64_t place) const noexcept {
         if (place >= front) [[likely]] {
             return place;
@@ -46,7 +46,8 @@ class PopularPlaces {
   private:
     static constexpr std::uint64_t kMostPerRecord = 10;
 
-    /// YCSB's zipfian distribution has one extra place. It is needed here to make the same records popular.
+    /// The number of extra slots. YCSB's zipfian distribution has one, which is needed to make the same records
+    /// popular.
     [[nodiscard]] static std::uint64_t always_free(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }

@@ -38,12 +38,12 @@ __extension__ using Uint128 = unsigned __int128;
     return count_bits(z ^ (z >> 1)) < 24 ? z ^ 0xAAAAAAAAAAAAAAAA : z;
 }
 
-/// A double in [0, 1) from the upper 53 bits of a draw.
+/// Convert the upper 53 bits of a random word to a double in [0, 1).
 [[nodiscard]] constexpr double unit(std::uint64_t x) noexcept {
     return static_cast<double>(static_cast<std::int64_t>(x >> 11)) * 0x1p-53;  // signed conversion is one instruction
 }
 
-/// An integer in [0, n) from a draw; n > 0. The bias is less than n / 2^64.
+/// Convert a random word to an integer in [0, n); n > 0. The bias is less than n / 2^64.
 [[nodiscard]] constexpr std::uint64_t below(std::uint64_t x, std::uint64_t n) noexcept {
     return static_cast<std::uint64_t>((static_cast<Uint128>(x) * n) >> 64);
 }
@@ -51,7 +51,7 @@ __extension__ using Uint128 = unsigned __int128;
 /// Computes remainders for a fixed divisor without a division instruction, which is slow on many CPUs.
 class Modulo {
   public:
-    /// For 0 < divisor < 2^62.
+    /// Precompute the reciprocal of a divisor, for 0 < divisor < 2^62.
     explicit constexpr Modulo(std::uint64_t divisor) noexcept
         : _divisor(divisor), _reciprocal(~std::uint64_t{0} / divisor) {}
 
@@ -75,7 +75,7 @@ class SplitMix64 {
         return mix64(_state);
     }
 
-    /// Skip `draws` draws.
+    /// Advance the generator by `draws` outputs in constant time.
     constexpr void skip(std::uint64_t draws) noexcept { _state += _gamma * draws; }
 
     [[nodiscard]] constexpr std::uint64_t state() const noexcept { return _state; }
@@ -86,10 +86,10 @@ class SplitMix64 {
     std::uint64_t _gamma;
 };
 
-/// The phase that operations are drawn for. Operations with the same number are independent in different domains.
+/// The phase that operations are generated for. Each phase has independent random numbers.
 enum class Domain : std::uint8_t { load = 1, run = 2, warmup = 3 };
 
-/// The generators for one seed and one domain.
+/// Derives a random generator for each operation from a seed and a phase.
 class StreamFamily {
   public:
     constexpr StreamFamily(std::uint64_t seed, Domain domain) noexcept

@@ -18,8 +18,8 @@ inline constexpr unsigned char kVarintFlag = 8;
 inline constexpr unsigned char kBytesFlag = 2;
 inline constexpr char kEmptyRow = 0;
 inline constexpr std::size_t kMaxVarint = 10;
-/// A field that is not configured has a column from `kNamed` on. Its value begins with its name and `kEndOfName`, a
-/// byte that UTF-8 lacks.
+/// The first column number for fields that are not configured. Their values begin with the field's name and
+/// `kEndOfName`, a byte that never occurs in UTF-8.
 inline constexpr std::uint32_t kNamed = 1 << 25;
 inline constexpr char kEndOfName = '\xff';
 
@@ -108,7 +108,8 @@ class Reader {
   private:
     static constexpr std::size_t kShortHeader = 5;
     static constexpr std::size_t kShortLengths = 8192;
-    /// The first four bytes of a field, the first one lowest: both flags, a column of one byte, and no negative number.
+    /// Mask and pattern for the fast path. They match a field's first four bytes (little-endian) if it has both flags,
+    /// a one-byte column and no negative number.
     static constexpr std::uint32_t kHeadMask = 0x01FF81FF;
     static constexpr std::uint32_t kHead = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 

@@ -1,4 +1,4 @@
-// Sets of numbers, as sorted runs of consecutive ones.
+// Sets of integers, stored as sorted ranges.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 
 namespace ycsbpy {
 
-/// Each run is its first number and the number after its last one. They are pairs so that Cython converts them.
+/// Sorted half-open ranges [start, stop). They are pairs so that Cython converts them.
 using Runs = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
 
 /// Add the numbers start ≤ n < stop, which come after all numbers in `runs`.

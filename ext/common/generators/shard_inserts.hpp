@@ -21,8 +21,7 @@
 
 namespace ycsbpy {
 
-/// Translates between the number of an insert among those of this shard and its number among those of all shards. Both
-/// count from 0. All methods are thread-safe.
+/// Converts between shard-local and global insert numbers. Both count from 0. All methods are thread-safe.
 class ShardInserts {
   public:
     static constexpr std::uint64_t kOther = ~std::uint64_t{0};
@@ -35,7 +34,7 @@ class ShardInserts {
           _inserts(KindMix(spec.proportions).share_of(OpKind::insert)),
           _run(spec.seed, Domain::run) {}
 
-    /// The number among all inserts of this shard's insert `own`.
+    /// Convert a shard-local insert number to the global number across all shards.
     [[nodiscard]] std::uint64_t overall(std::uint64_t own) {
         if (_shards == 1) [[likely]] {
             return own;
@@ -57,7 +56,8 @@ class ShardInserts {
         return (next == _blocks.load() ? _counted.load() : at(next).own) - own;
     }
 
-    /// The reverse of `overall`; `kOther` if another shard inserts this record, or if it was not counted yet.
+    /// Convert a global insert number to the shard-local one. Returns `kOther` if another shard inserts this record, or
+    /// if it was not counted yet.
     [[nodiscard]] std::uint64_t own(std::uint64_t overall) const noexcept {
         if (_shards == 1) [[likely]] {
             return overall;
@@ -79,10 +79,11 @@ class ShardInserts {
         std::uint64_t overall;
     };
 
-    static constexpr std::uint64_t kOperations = 512;  ///< of each shard in a block
-    static constexpr std::size_t kFirstChunk = 64;     ///< blocks; each further chunk has twice as many
+    static constexpr std::uint64_t kOperations = 512;  ///< operations per shard in a block
+    /// blocks in the first chunk; each further chunk has twice as many
+    static constexpr std::size_t kFirstChunk = 64;
 
-    /// Count further blocks until this shard's insert `own` is in one.
+    /// Count the inserts of further blocks until they include the shard-local insert `own`.
     void count_until(std::uint64_t own) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= own) {
@@ -178,7 +179,7 @@ class ShardInserts {
     std::atomic<std::uint64_t> _counted{0};  ///< inserts of this shard in the blocks
     std::mutex _mutex;                       ///< for counting further blocks
     std::uint64_t _next = 0;                 ///< the first operation that has not been counted
-    std::uint64_t _overall = 0;              ///< inserts of all shards before it
+    std::uint64_t _overall = 0;              ///< inserts of all shards before `_next`
 };
 
 }  // namespace ycsbpy

@@ -17,7 +17,7 @@
 
 namespace ycsbpy::values {
 
-/// Number of draws that `length` bytes need.
+/// Number of random 64-bit words needed for `length` bytes.
 [[nodiscard]] constexpr std::uint64_t draws(std::uint64_t length) noexcept {
     return (length + 7) / 8;
 }
@@ -60,8 +60,8 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
     return end;
 }
 
-/// Whether a value is what `fill_deterministic` writes. `room` has the length that it must have. With go-ycsb's keys,
-/// the first release of ycsbpy wrote the values of Java YCSB, so these are right too.
+/// Whether a value is what `fill_deterministic` writes. `room` is scratch space of the expected length. With go-ycsb's
+/// keys, the first release of ycsbpy wrote Java YCSB's values, so those are accepted too.
 [[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
                                            std::string& room, bool as_go_ycsb) noexcept {
     fill_deterministic(key, field, room.data(), room.size(), as_go_ycsb);

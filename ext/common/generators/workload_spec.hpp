@@ -46,7 +46,7 @@ struct WorkloadNumbers {
     bool readallfields = true;
     bool writeallfields = false;
     bool dataintegrity = false;
-    double compressibility = 0;  ///< share of each value that consists of spaces
+    double compressibility = 0;  ///< fraction of each value that consists of spaces
     std::uint64_t zeropadding = 1;
 };
 
@@ -55,7 +55,7 @@ struct WorkloadSpec : WorkloadNumbers {
     std::uint64_t seed = 0;
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
-    /// Records from `insertstart` on that a run leaves out. They do not count in `insertcount`.
+    /// Records from `insertstart` on that a run skips. They do not count in `insertcount`.
     Runs gaps;
     /// The part of the run that this load generator does: operations `shard`, `shard + shards`, …
     std::uint64_t shard = 0;
@@ -179,7 +179,7 @@ inline void check_lengths(const WorkloadSpec& s) {
 
 }  // namespace spec_checks
 
-/// Throws std::invalid_argument with the name of the invalid property.
+/// Validate the workload's parameters. Throws std::invalid_argument with the name of the invalid property.
 inline void validate(const WorkloadSpec& spec) {
     spec_checks::check_counts(spec);
     spec_checks::check_mix(spec);

@@ -21,7 +21,7 @@ namespace ycsbpy {
 inline constexpr double kTheta = 0.99;
 inline constexpr double kMaxExponent = 100;
 
-/// Draws YCSB's rank (from 0), before hashing. Each rank uses one draw.
+/// Samples YCSB's Zipfian rank (from 0), before hashing. Each sample uses one random word.
 class YcsbZipfian {
   public:
     YcsbZipfian() noexcept
@@ -54,7 +54,7 @@ class YcsbZipfian {
 class ExactZipf {
   public:
     ExactZipf() noexcept : ExactZipf(kTheta) {}
-    /// For 0 <= exponent <= kMaxExponent.
+    /// Create the distribution, for 0 <= exponent <= kMaxExponent.
     explicit ExactZipf(double exponent) noexcept
         : _exponent(exponent),
           _q(std::abs(1 - exponent) < kAlmostZero ? 0 : 1 - exponent),
@@ -68,7 +68,7 @@ class ExactZipf {
         _right = integral(static_cast<double>(n) + 0.5);
     }
 
-    /// A rank in [1, n]; n > 0. Uses one draw or more.
+    /// Sample a rank in [1, n]; n > 0. Uses one or more random words.
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng, std::uint64_t n) noexcept {
         if (n != _n) {
             set_ranks(n);
@@ -76,7 +76,7 @@ class ExactZipf {
         return rank(rng);
     }
 
-    /// A rank in [1, ranks()].
+    /// Sample a rank in [1, ranks()].
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
         for (;;) {
             const double y = _right + unit(rng.next()) * (_left - _right);

@@ -22,7 +22,7 @@
 
 namespace ycsbpy::integrity {
 
-/// The log of one run.
+/// The log of one run's acknowledged writes, read from a file.
 class SavedLog {
   public:
     /// Throws std::runtime_error if the file cannot be read or is not a complete log.
@@ -53,7 +53,7 @@ class SavedLog {
     }
 
     [[nodiscard]] const LogHeader& header() const noexcept { return _header; }
-    /// The number behind the last record that the run has written.
+    /// One more than the highest record number that the run has written.
     [[nodiscard]] std::uint64_t end() const noexcept { return _header.first + _header.records; }
 
     [[nodiscard]] LastWrite last(std::uint64_t record) const noexcept {

@@ -23,7 +23,7 @@ namespace ycsbpy::integrity {
 struct Stamp {
     std::uint64_t writer = 0;  ///< a random number for each command that writes
     std::uint64_t record = 0;
-    std::uint64_t number = 0;  ///< see `write_number`
+    std::uint64_t number = 0;  ///< the write's sequence number; see `write_number`
 
     [[nodiscard]] bool operator==(const Stamp&) const = default;
 };
@@ -62,7 +62,7 @@ class Checksum {
         return std::rotl((lane ^ word) * 0xBF58476D1CE4E5B9, 29);
     }
 
-    /// Not an array, because compilers would use slower vector instructions for it.
+    /// The four accumulators. They are not an array, because compilers would then use slower vector instructions.
     struct Lanes {
         std::uint64_t a = 1;
         std::uint64_t b = 2;
@@ -82,8 +82,8 @@ class Checksum {
 
 namespace detail {
 
-/// The place of the stamp in a row, or null if the first field is too short for one. Throws std::invalid_argument if
-/// the first field cannot be decoded.
+/// Find the integrity stamp in a row. Returns null if the first field is too short for one. Throws
+/// std::invalid_argument if the first field cannot be decoded.
 [[nodiscard]] inline const char* stamp_in(std::string_view row) {
     row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
     if (reader.done()) {
@@ -113,7 +113,7 @@ inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
     bytes::store64(place + 24, detail::checksum(whole, place));
 }
 
-/// Read the stamp of any value; nothing if it has none, or if a byte has changed since it was written.
+/// Read a value's integrity stamp. Returns nothing if there is none or the checksum does not match.
 [[nodiscard]] inline std::optional<Stamp> read_stamp(std::string_view value) {
     const char* place = nullptr;
     try {

@@ -1,4 +1,4 @@
-// What an engine needs for `dataintegrity=strict`: it stamps and logs the writes, and checks the rows that are read.
+// Implements `dataintegrity=strict`: stamps and logs the writes, and checks the rows that are read.
 #pragma once
 
 #include <algorithm>
@@ -33,10 +33,10 @@ struct Difference {
     std::string expected;
     std::string found;
     std::optional<std::uint64_t> owner;  ///< if the row is intact but belongs to another record: that record
-    bool is_uncertain = false;           ///< correct, but other writes would also have been
+    bool is_uncertain = false;           ///< the value is correct, but another write could also have been the last
 };
 
-/// One object for all phases of a command. Thread-safe, except for `expect`.
+/// Detects lost and corrupted writes in all phases of a command. Thread-safe, except for `expect`.
 class StrictData {
   public:
     StrictData(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)
@@ -45,10 +45,10 @@ class StrictData {
     [[nodiscard]] std::uint64_t writer() const noexcept { return _writer; }
     [[nodiscard]] WriteLog& log() noexcept { return _log; }
 
-    /// Demand that the table contains the writes of an earlier run.
+    /// Load an earlier run's write log, and verify later reads against it.
     void expect(const std::string& path) { _expected.add(SavedLog(path)); }
     [[nodiscard]] std::uint64_t expected_end() const noexcept { return _expected.end(); }
-    /// Records from this one on may be missing, if no log has them.
+    /// Allow records from this number on to be missing, unless a write log contains them.
     void set_loaded_end(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Put the stamp of a write into its row, which must be complete.

@@ -20,8 +20,8 @@
 
 namespace ycsbpy::integrity {
 
-/// Times in a log count these units since the log began. A begin is rounded down and an end up, so that writes which
-/// overlap never seem to follow each other.
+/// Log times are nanoseconds since the log's start, shifted right by this many bits. Start times are rounded down and
+/// end times up, so that overlapping writes never appear sequential.
 inline constexpr int kTimeShift = 13;  // 8.192 µs
 inline constexpr std::uint64_t kTimeLimit = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
@@ -43,14 +43,14 @@ class LastWrite {
 };
 static_assert(sizeof(LastWrite) == 16);
 
-/// Another write whose value a record may hold.
+/// A write that may be a record's final value, because it overlapped the last write or has an unknown outcome.
 struct OtherWrite {
     std::uint64_t record = 0;
     std::uint64_t number = 0;
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
-/// The beginning of a file. The entries of the records from `first` on follow, and then the other writes.
+/// The header of a log file. One `LastWrite` per record from `first` on follows, and then each `OtherWrite`.
 struct LogHeader {
     static constexpr std::array<char, 16> kMagic{"ycsbpy acks 1\n"};
 
@@ -64,7 +64,7 @@ struct LogHeader {
 };
 static_assert(sizeof(LogHeader) == 64);
 
-/// Thread-safe.
+/// The in-memory log of the writes that may determine each record's final value. Thread-safe.
 class WriteLog {
   public:
     /// No record before `first` will be written. `origin_ns` is the current time of `loop::now_ns`.
@@ -127,7 +127,7 @@ class WriteLog {
     }
 
   private:
-    static constexpr std::size_t kParts = 64;  ///< each has a lock, so that threads rarely wait for each other
+    static constexpr std::size_t kParts = 64;  ///< lock stripes, so that threads rarely wait for each other
     static constexpr std::size_t kFewOthers = 1024;
 
     struct alignas(64) Part {
@@ -150,7 +150,7 @@ class WriteLog {
         part.others.push_back(write);
     }
 
-    /// Remove the writes that an acknowledged write has followed.
+    /// Remove the writes that a later acknowledged write has superseded.
     void remove_old(Part& part) {
         std::erase_if(part.others, [&](const OtherWrite& other) {
             return other.end < part.records[(other.record - _first) / kParts].begin();

@@ -19,7 +19,7 @@ namespace ycsbpy::pacing {
            (1.0 / 12 - (1.0 / 360 - 1.0 / 1260 / square) / square) / x;
 }
 
-/// For small means: the number whose cumulative probability is that of a uniform draw.
+/// Sample a Poisson distribution with a small mean, by inverting the cumulative distribution.
 [[nodiscard]] inline std::uint64_t small_poisson(double mean, SplitMix64& random) noexcept {
     constexpr std::uint64_t kMost = 1000;  // never reached
     double chance = unit(random.next());
@@ -33,8 +33,8 @@ namespace ycsbpy::pacing {
     return count;
 }
 
-/// For large means: W. Hörmann, "The transformed rejection method for generating Poisson random variables", 1993
-/// (algorithm PTRS).
+/// Sample a Poisson distribution with a large mean. See W. Hörmann, "The transformed rejection method for generating
+/// Poisson random variables", 1993 (algorithm PTRS).
 [[nodiscard]] inline std::uint64_t large_poisson(double mean, SplitMix64& random) noexcept {
     const double b = 0.931 + 2.53 * std::sqrt(mean);
     const double a = -0.059 + 0.02483 * b;

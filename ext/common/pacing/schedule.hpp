@@ -24,15 +24,15 @@
 namespace ycsbpy::pacing {
 
 inline constexpr std::int64_t kSecond = 1'000'000'000;
-/// The due time of operations after the last stage.
+/// The due time that means "never", for operations beyond the end of the schedule.
 inline constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max() / 2;
-/// An operation that begins this much after its due time is late: longer than the delays of a busy machine.
+/// The delay beyond which an operation counts as late. It exceeds the scheduling delays of a busy machine.
 inline constexpr std::int64_t kLateNs = 10'000'000;
 
 /// What happens to late operations.
 enum class CatchUp : std::uint8_t {
     burst = 0,  ///< they begin at once
-    paced = 1,  ///< they begin in the distances of the schedule, at twice the speed
+    paced = 1,  ///< they follow the schedule at twice its rate
     none = 2,   ///< they are dropped
 };
 
@@ -43,8 +43,8 @@ struct Stage {
     double to = 0;
 };
 
-/// Times are nanoseconds since the start of the phase. Each thread needs a copy, because calls with Poisson arrivals
-/// keep the current part.
+/// Computes each operation's scheduled start, in nanoseconds since the start of the phase. Each thread needs a copy,
+/// because Poisson arrivals are cached.
 class Schedule {
   public:
     Schedule() = default;
@@ -118,7 +118,7 @@ class Schedule {
         return count;
     }
 
-    /// The time between an operation, which must be the last one that `due_ns` was called for, and the one before it.
+    /// The scheduled time between an operation and the previous one. Call `due_ns(number)` just before.
     [[nodiscard]] std::int64_t gap_before(std::uint64_t number) {
         if (number == 0) {
             return 0;
@@ -141,10 +141,11 @@ class Schedule {
     [[nodiscard]] std::int64_t end_ns() const noexcept { return _end_ns; }
 
   private:
-    static constexpr std::uint64_t kFew = 24;      ///< operations of a part that is not divided
-    static constexpr std::uint64_t kArrivals = 4;  ///< like a `Domain`, so that arrivals have numbers of their own
+    static constexpr std::uint64_t kFew = 24;  ///< a part of a second with more operations is split in half
+    /// an extra `Domain`, so that arrivals have independent random numbers
+    static constexpr std::uint64_t kArrivals = 4;
 
-    /// Times are in seconds; `planned` operations precede it.
+    /// A time segment with a linear rate. Times are in seconds, and `planned` operations precede the segment.
     struct Piece {
         double begin;
         double end;
@@ -172,7 +173,7 @@ class Schedule {
         return piece.planned + elapsed * (piece.rate + piece.slope * elapsed / 2);
     }
 
-    /// The reverse of `planned_at`. An operation that is planned for a pause is due at the end of the pause.
+    /// The time by which `planned` operations are planned. During a pause, this is the end of the pause.
     [[nodiscard]] std::int64_t when_planned(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _pieces.size() && _pieces[i + 1].planned <= planned) {
@@ -203,7 +204,7 @@ class Schedule {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
         std::uint64_t id = 1;
-        double begin = 0;  ///< its place among the planned operations of the second, from 0 to 1
+        double begin = 0;  ///< its start, as a fraction of the second's planned operations
         double size = 1;
 
         [[nodiscard]] double middle() const noexcept { return begin + size / 2; }
@@ -216,7 +217,8 @@ class Schedule {
         return _due[number - _first];
     }
 
-    /// Make the part with this operation the current one. Returns false if there is no such operation.
+    /// Cache the due times of the part of a second that contains this operation. Returns false if the operation does
+    /// not exist.
     [[nodiscard]] bool find(std::uint64_t number) {
         if (number < _first || number >= _second_end) {
             while (_before_second.back() <= number) {
@@ -304,7 +306,7 @@ class Schedule {
                 {part.first + left, part.count - left, 2 * part.id + 1, part.middle(), size}};
     }
 
-    /// The due times of a part, sorted.
+    /// Generate the sorted due times of the operations in a part of a second.
     [[nodiscard]] std::vector<std::int64_t> draw(const Part& part) const {
         SplitMix64 random = stream(_second, part.id);
         std::vector<std::int64_t> due(part.count);
@@ -315,7 +317,7 @@ class Schedule {
         return due;
     }
 
-    /// The time of a place in the current second.
+    /// The time at which this fraction of the current second's planned operations is reached.
     [[nodiscard]] std::int64_t when(double place) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
         return std::clamp(when_planned(_second_begin + place * _second_size), earliest, earliest + kSecond - 1);
@@ -330,20 +332,20 @@ class Schedule {
     bool _exact = true;  ///< a constant rate with uniform arrivals, computed with integers
     bool _random = false;
     std::vector<Piece> _pieces;
-    double _planned = 0;            ///< by all stages
-    std::int64_t _end_ns = kNever;  ///< of the last stage
-    std::int64_t _seconds = 0;      ///< that have operations
+    double _planned = 0;            ///< operations planned by all stages
+    std::int64_t _end_ns = kNever;  ///< end of the last stage
+    std::int64_t _seconds = 0;      ///< number of seconds that have operations
 
     std::uint64_t _seed = 0;
     std::vector<std::uint64_t> _before_second{0};  ///< operations before each second, as far as they were counted
-    std::int64_t _second = 0;                      ///< the current one
-    double _second_begin = 0;                      ///< operations planned before it
-    double _second_size = 0;                       ///< operations planned in it
-    std::uint64_t _second_end = 0;                 ///< number of the first operation after it
-    std::vector<Part> _rest;                       ///< later parts of the second; the next one is the last
+    std::int64_t _second = 0;                      ///< the current second
+    double _second_begin = 0;                      ///< operations planned before the current second
+    double _second_size = 0;                       ///< operations planned in the current second
+    std::uint64_t _second_end = 0;                 ///< number of the first operation after the current second
+    std::vector<Part> _rest;                       ///< stack of the later parts of the current second
     std::uint64_t _first = 0;                      ///< number of the first operation of the current part
     std::int64_t _part_begin_ns = 0;
-    std::vector<std::int64_t> _due;  ///< of the operations of the current part
+    std::vector<std::int64_t> _due;  ///< due times of the operations in the current part
 };
 
 }  // namespace ycsbpy::pacing

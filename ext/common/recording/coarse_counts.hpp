@@ -39,7 +39,7 @@ inline void write_number(std::string& out, std::uint64_t number) {
     out.push_back(static_cast<char>(number));
 }
 
-/// Read a number and remove it from the text. Throws std::invalid_argument if there is none.
+/// Consume a LEB128 number from the front of `text`. Throws std::invalid_argument if there is none.
 [[nodiscard]] inline std::uint64_t read_number(std::string_view& text) {
     std::uint64_t number = 0;
     for (unsigned shift = 0; shift < 64 && !text.empty(); shift += 7) {
@@ -53,7 +53,7 @@ inline void write_number(std::string& out, std::uint64_t number) {
     throw std::invalid_argument("not a packed histogram");
 }
 
-/// Reads a packed histogram, and refers to its text. Throws std::invalid_argument if it is damaged.
+/// A read-only view of a packed histogram. Throws std::invalid_argument if the bytes are corrupt.
 class Packed {
   public:
     Packed() = default;
@@ -83,7 +83,7 @@ class Packed {
         }
     }
 
-    /// Throw std::invalid_argument if the text is damaged. The constructor reads only its beginning.
+    /// Throw std::invalid_argument if the packed histogram is corrupt. The constructor reads only its header.
     void check() const {
         std::uint64_t total = 0;
         each([&](std::size_t, std::uint64_t count) {
@@ -114,7 +114,7 @@ class Packed {
         return std::min(value, _max);
     }
 
-    /// How many latencies are at or below this one, interpolated within its counter.
+    /// Count the latencies up to `value`, interpolating within its bucket.
     [[nodiscard]] std::uint64_t at_or_below(std::uint64_t value) const {
         if (value >= _max) {
             return _total;
@@ -143,7 +143,7 @@ class Packed {
 
 }  // namespace coarse
 
-/// A coarse histogram that can be changed. It takes 4 KiB; keep those that are complete packed.
+/// A mutable low-resolution histogram. It takes 4 KiB, so store finished histograms with `pack`.
 class CoarseCounts {
   public:
     void record(std::uint64_t value) noexcept {
@@ -220,7 +220,7 @@ class CoarseCounts {
   private:
     static constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 
-    /// The number of counters up to the one of the maximum.
+    /// The number of buckets up to and including the highest non-empty one.
     [[nodiscard]] std::size_t used() const noexcept { return _total == 0 ? 0 : coarse::index_of(_max) + 1; }
 
     void add_sum(std::uint64_t sum) noexcept { _sum += std::min(sum, kNoLimit - _sum); }

@@ -155,7 +155,7 @@ class HdrCounts {
         _max = 0;
     }
 
-    /// The highest value equivalent to that of the sample at the percentile (0 … 100); 0 if empty.
+    /// The upper bound of the bucket that contains the percentile (0 … 100); 0 if the histogram is empty.
     [[nodiscard]] std::uint64_t value_at_percentile(double percentile) const noexcept {
         if (_total == 0) {
             return 0;

@@ -99,7 +99,7 @@ class SampleText {
 
     static char* number(char* at, std::int64_t value) { return std::to_chars(at, at + kDigits, value).ptr; }
 
-    /// Like `number`, but reuses the digits of the full seconds from the previous line if they are the same.
+    /// Write a timestamp in microseconds. Reuses the previous line's digits for the seconds if they are the same.
     char* time(char* at, std::int64_t us) {
         if (us < kMicroseconds) {
             return number(at, us);

@@ -17,7 +17,7 @@
 
 namespace ycsbpy {
 
-/// One operation. Times are nanoseconds on the recorder's clock.
+/// The timing and outcome of one operation. Times are nanoseconds on the recorder's clock.
 struct Sample {
     std::int64_t intended = 0;
     std::int64_t start = 0;
