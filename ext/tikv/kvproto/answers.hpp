@@ -29,7 +29,7 @@ struct Answer {
 /// How the fields of a response are used. Field 1 is the Region error in all of them.
 struct AnswerLayout {
     std::uint32_t error = 2;  ///< number of the field with the error; 0: there is none
-    bool is_get = false;      ///< field 3 is a value, and field 4 tells that there is none
+    bool is_get = false;      ///< field 3 is the value, and field 4 the not-found flag
 };
 
 [[nodiscard]] constexpr AnswerLayout layout_of(std::uint32_t command) noexcept {

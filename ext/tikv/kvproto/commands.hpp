@@ -69,7 +69,7 @@ struct RawOptions {
     bool is_atomic = false;  ///< only for writes: they wait for a compare-and-swap of the same key
 };
 
-/// A reverse scan goes from `start` (exclusive) down to `end` (inclusive).
+/// The options of a scan. A reverse scan goes from `start` (exclusive) down to `end` (inclusive).
 struct ScanOptions {
     bool is_reverse = false;
     bool is_keys_only = false;
@@ -112,8 +112,8 @@ inline char* write_key_command(char* out, std::string_view context, const SplitK
     write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
-/// Returns where to write the value. The caller must write exactly `value_size` bytes before it changes the batch
-/// again.
+/// Append a RawPut, and return where to write its value. The caller must write exactly `value_size` bytes before it
+/// changes the batch again.
 [[nodiscard, gnu::flatten]] inline char* raw_put(http2::Buffer& batch, std::string_view context, const SplitKey& key,
                                                  std::size_t value_size, const RawOptions& options = {}) {
     const std::size_t size = key_command_size(context, key) + text_field_size(4, options.cf) +

@@ -20,7 +20,7 @@ struct ContextSpec {
     bool is_replica_read = false;  ///< a follower may answer, after it has asked the leader for a read index
 };
 
-/// The encoded message.
+/// Encode a kvrpcpb.Context.
 [[nodiscard]] inline std::string encode_context(const ContextSpec& spec) {
     const std::size_t epoch = epoch_size(spec.epoch);
     const std::size_t peer = peer_size(spec.peer);

@@ -14,10 +14,10 @@ namespace ycsbpy::kvproto {
 
 class ExecDetails {
   public:
-    /// Field numbers of the parts.
+    /// Field numbers of the submessages of ExecDetailsV2.
     enum Part : std::uint8_t { old_time = 1, scan = 2, write = 3, time = 4 };
 
-    /// Read field `number` of a response. What is missing or invalid counts as 0.
+    /// Decode the details in field `number` of a response. Missing or invalid values count as 0.
     ExecDetails(std::string_view response, std::uint32_t number) noexcept {
         Reader reader(response);
         for (Field field; reader.next(field);) {
@@ -27,10 +27,10 @@ class ExecDetails {
         }
     }
 
-    /// The time of the whole call. TiKV 6.5 has it only in the older part.
+    /// The store's total time for the RPC. TiKV 6.5 reports it only in the older submessage.
     [[nodiscard]] std::uint64_t whole_ns() const noexcept { return std::max(of(time, 5), of(old_time, 4)); }
 
-    /// The time of a stage. TiKV computes some by unchecked subtractions, so one that is longer than the call is 0.
+    /// The duration of one stage, or 0 if it exceeds the RPC's total: TiKV computes some by unchecked subtraction.
     [[nodiscard]] std::uint64_t stage_ns(Part part, std::uint32_t field) const noexcept {
         return of(part, field) <= whole_ns() ? of(part, field) : 0;
     }

@@ -13,7 +13,7 @@ namespace ycsbpy::kvproto {
 
 inline constexpr std::string_view kSwapPath = "/tikvpb.Tikv/RawCompareAndSwap";
 
-/// Append the request. `expected` is null if the key must be absent.
+/// Append a RawCASRequest. `expected` is null if the key must be absent.
 inline void write_swap(http2::Buffer& message, std::string_view context, const SplitKey& key,
                        const std::string* expected, std::string_view value, const RawOptions& options) {
     const std::size_t size = commands::key_command_size(context, key) + bytes_field_size(3, value.size()) +

@@ -42,7 +42,7 @@ struct Timestamps {
     return bytes;
 }
 
-/// Returns false if the response is invalid.
+/// Decode a pdpb.TsoResponse. Returns false if it is invalid.
 [[nodiscard]] inline bool read_tso_response(std::string_view message, Timestamps& told) noexcept {
     Reader reader(message);
     bool good = true;

@@ -18,7 +18,7 @@ namespace ycsbpy::kvproto {
 /// A kvrpcpb.Op.
 enum class MutationOp : std::uint8_t { put = 0, remove = 1, lock = 2 };
 
-/// What all prewrites of one transaction have in common, and how it may be committed.
+/// The parameters that all prewrites of one transaction share, including the allowed commit protocols.
 struct Prewrite {
     SplitKey primary;
     std::uint64_t start_ts = 0;
@@ -170,7 +170,7 @@ inline constexpr std::array<std::string_view, 13> kKeyErrorNames{
 
 struct KeyError {
     KeyErrorKind kind = KeyErrorKind::unknown;
-    std::string_view body;      ///< the encoded details, for example a kvrpcpb.LockInfo; for two kinds, a text
+    std::string_view body;      ///< encoded details, such as a kvrpcpb.LockInfo; text for `retryable` and `abort`
     std::uint64_t lock_ts = 0;  ///< for `locked`: the start timestamp of the lock's transaction
 };
 

@@ -30,7 +30,7 @@ namespace ycsbpy::nullstore {
     return found;
 }
 
-/// The responses by command.
+/// Builds a null store's canned response to each command.
 class Answers {
   public:
     explicit Answers(std::string_view value) {
@@ -171,7 +171,7 @@ class Answers {
     }
 
     std::string _row;      ///< the value, encoded as a field of RawGetResponse and KvPair
-    std::string _locked;   ///< the same as a field of PessimisticLockResponse and RawCASResponse
+    std::string _locked;   ///< the value, encoded as a field of PessimisticLockResponse and RawCASResponse
     std::string _raw_get;  ///< a RawGetResponse as part of a batch
     std::string _kv_get;   ///< a GetResponse as part of a batch
 };

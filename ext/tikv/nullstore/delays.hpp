@@ -29,9 +29,8 @@ class Delays {
 
     [[nodiscard]] bool are_none() const noexcept { return _law.is_none(); }
 
-    /// When a message with this many commands is answered. Each command takes the worker that is free first. Its
-    /// service time counts from when the worker is free, not from when a timer fires, so timers that fire late do not
-    /// add up.
+    /// Return when the response to a message with this many commands is due. Each command takes the first free worker.
+    /// Service starts when the worker is free, not when a timer fires, so that timer delays do not accumulate.
     [[nodiscard]] std::int64_t answer_at(std::int64_t came_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
             return came_ns + draw();

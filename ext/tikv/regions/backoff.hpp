@@ -25,8 +25,8 @@ inline constexpr std::uint64_t kLongestNamedMs = 3'600'000;  ///< an hour, longe
     return whole / 2 + static_cast<std::int64_t>(chance % static_cast<std::uint64_t>(whole / 2 + 1));
 }
 
-/// The pause after a store has reported that it is busy. `named_ms` is the pause that the store asked for (0: none).
-/// The result is at least that long, plus up to 50 % at random. If that is short, it grows with the attempts.
+/// The backoff after a store has reported that it is busy. `named_ms` is the store's suggestion (0: none). The result
+/// is at least that long, plus up to 50 % jitter. A short suggestion grows with the attempts.
 [[nodiscard]] inline std::int64_t busy_pause_ns(std::uint64_t named_ms, std::uint32_t number,
                                                 std::uint64_t chance) noexcept {
     if (named_ms == 0) {

@@ -15,8 +15,8 @@ class FollowerReads {
   public:
     FollowerReads(const RegionMap& map, bool includes_leader) : _map(map), _includes_leader(includes_leader) {}
 
-    /// The Region with the store and the context of a random replica; valid until the next call. Only stores for which
-    /// `is_usable(store_id)` are chosen. If there is none, the leader reads.
+    /// Return a copy of the Region that addresses a random replica; valid until the next call. Only stores for which
+    /// `is_usable(store_id)` are chosen. Falls back to the leader if there is none.
     template <class IsUsable>
     [[nodiscard]] const CachedRegion& choose(const CachedRegion& region, std::uint64_t chance, IsUsable&& is_usable) {
         _usable.clear();

@@ -35,7 +35,7 @@ class CommonStart {
         return key.substr(0, _size).compare({_bytes.data(), _size});
     }
 
-    /// The head of a key that has this prefix. Short keys are padded with zeros.
+    /// The key's eight bytes after the common prefix, as an integer. Short keys are padded with zeros.
     [[nodiscard]] std::uint64_t head_of(std::string_view key) const noexcept {
         std::uint64_t head = 0;
         if (key.size() >= _size + sizeof head) [[likely]] {

@@ -36,7 +36,7 @@ struct KeyRange {
     return all;
 }
 
-/// Whether one of the ranges, which are `joined`, contains a key.
+/// Whether any of the ranges contains the key. The ranges must be sorted and must not overlap.
 [[nodiscard]] inline bool contains(const std::vector<KeyRange>& ranges, std::string_view key) {
     const auto behind = std::ranges::upper_bound(ranges, key, std::less<>(), &KeyRange::start);
     return behind != ranges.begin() && std::prev(behind)->contains(key);

@@ -35,7 +35,7 @@ namespace ycsbpy::tikv {
 
 using kvproto::LedRegion;
 
-/// A voter that stores data.
+/// A voting peer of a Region that stores data (neither a learner nor a witness).
 struct Replica {
     std::uint64_t peer_id;
     std::uint64_t store_id;
@@ -55,7 +55,7 @@ struct alignas(64) CachedRegion {
     std::uint64_t version = 0;
     std::uint64_t conf_ver = 0;
     std::uint32_t start_size = 0;
-    std::uint32_t replicas = 0;  ///< their number, with the leader; 0 unless the map keeps them
+    std::uint32_t replicas = 0;  ///< number of replicas, including the leader; 0 unless the map keeps replicas
 
     /// Set where the keys and the context are stored. Their sizes must be set already.
     void set_text(const char* from) noexcept {
@@ -140,7 +140,7 @@ class RegionLeaf {
     std::unique_ptr<char[]> _texts;
 };
 
-/// An immutable state of the map.
+/// An immutable snapshot of the Region cache.
 class RegionSnapshot {
   public:
     using Leaves = std::vector<std::shared_ptr<const RegionLeaf>>;
@@ -175,7 +175,7 @@ class RegionSnapshot {
         }
     }
 
-    /// The unknown key range around a key whose Region is unknown. It ends at the nearest known Regions.
+    /// The uncached key range around a key. It extends to the nearest cached Regions.
     [[nodiscard]] KeyRange gap_around(std::string_view key) const {
         KeyRange gap;
         if (_leaves.empty()) {
@@ -269,10 +269,10 @@ class RegionSnapshot {
     std::vector<std::uint64_t> _heads;
 };
 
-/// The shared map. All methods are thread-safe.
+/// The Region cache that all threads share. All methods are thread-safe.
 class RegionMap {
   public:
-    /// With API V2 and for transactions, the bounds of Regions are in memcomparable encoding.
+    /// Create an empty cache. With API V2 and for transactions, Region boundaries are in memcomparable encoding.
     RegionMap(std::uint64_t max_execution_ms, std::uint64_t api_version, std::uint64_t keyspace_id = 0,
               bool has_transactions = false, bool keeps_replicas = false)
         : _max_execution_ms(max_execution_ms),
@@ -572,7 +572,7 @@ class RegionMap {
     std::vector<KeyRange> _forgotten;
 };
 
-/// One thread's view of the map.
+/// One thread's view of the Region cache.
 class RegionReader {
   public:
     explicit RegionReader(const RegionMap& map) : _map(map) { refresh(); }

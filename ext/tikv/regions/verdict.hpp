@@ -12,7 +12,7 @@
 
 namespace ycsbpy::tikv {
 
-/// What a failed attempt proves.
+/// What an error guarantees about whether the request was applied.
 enum class Proof : std::uint8_t {
     nothing,          ///< the request may have been applied, or may still be applied
     attempt_dead,     ///< this attempt was not applied and never will be
@@ -72,7 +72,7 @@ struct Verdict {
     return {Proof::nothing, Next::pause};
 }
 
-/// The meaning of an error: a stable name and a verdict.
+/// A classified error: its stable name, whether the request may have been applied, and how to retry.
 struct Meaning {
     std::string_view name;
     Verdict verdict;
@@ -95,7 +95,7 @@ struct Known {
     Meaning meaning;
 };
 
-/// The meaning of the first entry whose substring is in `text`; null if there is none.
+/// Classify an error message by the first pattern that it contains; null if there is none.
 [[nodiscard]] inline const Meaning* meaning_of(std::string_view text, std::span<const Known> texts) noexcept {
     const auto known = std::ranges::find_if(texts, [&](const Known& one) { return contains(text, one.part); });
     return known == texts.end() ? nullptr : &known->meaning;
@@ -103,9 +103,9 @@ struct Known {
 
 }  // namespace detail
 
-/// The meaning of a Region error. Some TiKV errors have no field in `errorpb.Error` and can only be recognised by their
-/// message. The messages listed here are sent before the request is proposed to Raft. Others (of the disk, the engine,
-/// a dropped callback) may be sent after that.
+/// Classify a Region error. Some TiKV errors have no field in `errorpb.Error` and can only be recognised by their
+/// message. The messages listed here are sent before the request is proposed to Raft. Others (disk errors, engine
+/// errors, a dropped callback) may be sent afterwards.
 [[nodiscard]] inline Meaning region_error(const kvproto::RegionError& error) noexcept {
     static constexpr Verdict kNotProposed{Proof::attempt_dead, Next::pause};
     static constexpr std::array<detail::Known, 3> kMessages{{
@@ -125,7 +125,7 @@ struct Known {
     return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], judge(error.kind)};
 }
 
-/// The meaning of the `error` text in a response. The texts listed here reject an invalid request. After any other, the
+/// Classify the `error` text of a response. The texts listed here reject an invalid request. After any other, the
 /// request may have been applied.
 [[nodiscard]] inline Meaning store_error(std::string_view text) noexcept {
     static constexpr Verdict kRefused{Proof::request_refused, Next::give_up};

@@ -49,7 +49,7 @@ template <class ValueSize>
 /// The values in a RawBatchGet response, by key. Keys that do not exist are absent.
 class FoundValues {
   public:
-    /// Returns false if the response cannot be decoded or reports an error for a key.
+    /// Decode a batch get response. Returns false if it is invalid or reports an error for a key.
     [[nodiscard]] bool read(const kvproto::Answer& answer) {
         bool good = true;
         _pairs.clear();
@@ -63,7 +63,7 @@ class FoundValues {
         return good;
     }
 
-    /// Returns null if the key does not exist.
+    /// Return a key's value, or null if the key does not exist.
     [[nodiscard]] const std::string_view* find(std::string_view key) const {
         const auto place = std::lower_bound(_pairs.begin(), _pairs.end(), key,
                                             [](const auto& pair, std::string_view k) { return pair.first < k; });

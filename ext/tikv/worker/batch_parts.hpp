@@ -22,20 +22,20 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Splits batches into one request per Region, and processes the responses. A CRTP base of `Worker`.
 template <class Worker>
 class BatchParts {
   protected:
     [[nodiscard]] Batch& batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
 
-    /// Start with one part that has all rows.
+    /// Start a batch as a single part with all rows. It is split by Region when it is sent.
     void begin_parts(Client& client, std::uint32_t index) {
         _all_rows.resize(client.batch->count);
         std::iota(_all_rows.begin(), _all_rows.end(), 0U);
         begin_part(client, index, self().first_stage(client.op.kind), _all_rows);
     }
 
-    /// Start a part with these rows. `cut_part` divides it when it is sent.
+    /// Start a part of a batch with these rows. `cut_part` splits it by Region when it is sent.
     void begin_part(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
         client.wait = Wait::parts;
         ++client.turn;
@@ -68,8 +68,8 @@ class BatchParts {
         return number;
     }
 
-    /// Keep in a part only the rows that fit in one request to the Region. Returns the number of a new part with the
-    /// other rows, or `kNoClient` if all fit.
+    /// Split off the rows of a batch part that do not fit in one request to the Region. Returns the index of the new
+    /// part, or `kNoClient` if all rows fit.
     [[nodiscard]] std::uint32_t cut_part(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = batch_of(part);
         const std::size_t stay =
@@ -116,7 +116,7 @@ class BatchParts {
         self().next_stage(part, index, part.stage == Stage::read ? Stage::read_for_update : Stage::write);
     }
 
-    /// Whether the values that the part reads are those that will be changed. A transaction reads them only once.
+    /// Whether this read fetches the values that the update will modify. A transaction reads them only once.
     [[nodiscard]] bool is_last_read(const Client& part) {
         return part.stage == Stage::read_for_update ||
                (self()._plan.transactions.are_on && part.op.kind != OpKind::read);
@@ -175,7 +175,7 @@ class BatchParts {
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     std::vector<std::uint32_t> _free_parts;
-    std::vector<std::uint32_t> _all_rows;  ///< keeps its memory
+    std::vector<std::uint32_t> _all_rows;  ///< scratch space, kept to avoid allocations
 };
 
 }  // namespace ycsbpy::engine

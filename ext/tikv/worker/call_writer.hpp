@@ -1,4 +1,4 @@
-// Writes the requests of calls from Python where they differ from those of drawn operations.
+// Encodes the TiKV requests for calls from Python, where they differ from those of natively generated operations.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +24,7 @@ namespace ycsbpy::engine {
     return {call.is_reverse ? call.end : call.start, {}};
 }
 
-/// Write a raw request of a call, or of one of its parts.
+/// Encode the RawKV request for a call from Python, or for its keys in one Region.
 inline void write_raw_call(const Client& client, http2::Buffer& out, std::string_view context, std::string_view cf) {
     namespace commands = kvproto::commands;
     using kvproto::Command;

@@ -1,6 +1,6 @@
-// Calls that Python gives to an engine (`ycsbpy/drivers/access.py`), and the queue that passes them there and back.
+// Key-value calls from Python to the engine (`ycsbpy/drivers/access.py`), and the queues for both directions.
 //
-// Both sides hand over all calls of a pass of their event loop together, and wake the other side once.
+// Each side hands over all calls of one event loop iteration together, and wakes the other side once.
 #pragma once
 
 #include <cstddef>
@@ -18,47 +18,47 @@ namespace ycsbpy::engine {
 
 enum class CallKind : std::uint8_t {
     get,        ///< read the rows
-    scan,       ///< add the rows of a range
+    scan,       ///< read a key range, and append its rows
     write,      ///< with transactions: commit the rows; otherwise, all rows have the same change
-    swap,       ///< put the one row if its key has the expected value; the row gets the value before
+    swap,       ///< compare-and-swap one row; the row receives the previous value
     lock,       ///< lock and read the rows, in a pessimistic transaction
     roll_back,  ///< remove the pessimistic locks of the rows, in the background
-    renew,      ///< let the pessimistic locks of the transaction last longer, in the background
+    renew,      ///< extend the transaction's pessimistic locks, in the background
 };
 
-/// The values are those of kvrpcpb.Op.
+/// The mutation of a row. The values match kvrpcpb.Op.
 enum class Change : std::uint8_t { put = 0, remove = 1, none = 2 };
 
 struct CallRow {
-    std::string key;  ///< as in requests
+    std::string key;  ///< including the table's prefix
     std::string value;
     Change change = Change::none;
-    bool exists = false;     ///< a read has found it
-    bool is_locked = false;  ///< by an earlier call of the transaction
+    bool exists = false;     ///< whether a read has found the key
+    bool is_locked = false;  ///< whether an earlier call of the transaction has locked the key
 };
 
-/// A read at this timestamp takes the newest value.
+/// The timestamp that reads the newest version of a key.
 inline constexpr std::uint64_t kLatest = ~std::uint64_t{0};
 
-/// The engine forgets a transaction between its calls. Each call brings this, and takes it back.
+/// A transaction's state, passed in and out with each call because the engine keeps none between calls.
 struct CallTransaction {
-    std::uint64_t start_ts = 0;       ///< 0: ask PD
-    std::uint64_t for_update_ts = 0;  ///< of the latest lock
-    std::int64_t began_ns = 0;        ///< 0: with this call
+    std::uint64_t start_ts = 0;       ///< 0: fetch it from PD
+    std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock
+    std::int64_t began_ns = 0;        ///< start time; 0: the transaction begins with this call
     std::string primary;              ///< the key that was locked first
     std::string last_locked;          ///< the largest key that is locked
     bool is_pessimistic = false;
-    bool is_alone = false;  ///< it has no other call, so the engine repeats it after conflicts
+    bool is_alone = false;  ///< the transaction has only this call, so the engine retries it after conflicts
 };
 
-/// The parts of a call that begin with defaults.
+/// The fields of a call that are reset to their defaults when the object is reused.
 struct CallOptions {
     CallKind kind = CallKind::get;
     std::uint32_t operation = 0;  ///< the kind of operation under which its times are counted
     std::size_t count = 0;        ///< number of rows
-    std::size_t prefix_size = 0;  ///< all keys begin with the prefix of their table
+    std::size_t prefix_size = 0;  ///< length of the table prefix with which all keys begin
     std::uint64_t ttl = 0;
-    std::uint64_t limit = 0;  ///< the most rows of a scan
+    std::uint64_t limit = 0;  ///< maximum number of rows of a scan
     bool is_atomic = false;
     bool is_reverse = false;
     bool is_keys_only = false;
@@ -66,17 +66,17 @@ struct CallOptions {
     bool has_swapped = false;
 };
 
-/// A call and its result. It belongs to the engine from when it is sent until it has ended.
+/// A key-value call from Python, and its result. The engine owns it while it is in flight.
 struct alignas(64) Call : CallOptions {
-    std::size_t number = 0;     ///< in its queue
-    std::vector<CallRow> room;  ///< the rows, with different keys; those after `count` keep their memory for reuse
+    std::size_t number = 0;     ///< index in its `CallQueue`
+    std::vector<CallRow> room;  ///< rows with distinct keys; those after `count` keep their memory for reuse
     int outcome = 0;
     std::int64_t ended_ns = 0;
     CallTransaction transaction;
 
     std::string start;  ///< the range that remains to be scanned
     std::string end;
-    std::string bound;  ///< where the Region ends that is being scanned, in the direction of the scan
+    std::string bound;  ///< the end of the current Region, in the direction of the scan
     std::string expected;
     std::string error;
     std::string detail;
@@ -99,7 +99,7 @@ struct alignas(64) Call : CallOptions {
 /// Passes calls from one thread to another.
 class CallLane {
   public:
-    /// Readable while there are calls to take.
+    /// A file descriptor that is readable while calls are queued.
     [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
 
     /// Hand over the calls, and empty the vector.
@@ -117,7 +117,7 @@ class CallLane {
         }
     }
 
-    /// Replace the content of the vector by all calls that wait.
+    /// Move all queued calls into the vector, replacing its contents.
     void take(std::vector<Call*>& calls) {
         calls.clear();
         _nudge.take();
@@ -129,7 +129,7 @@ class CallLane {
     }
 
   private:
-    /// The calls are in the cache of another processor. Each step fetches a part of all, so that they wait together.
+    /// Prefetch calls from another CPU's cache. Each loop covers all calls, so that the cache misses overlap.
     static void prefetch(std::span<Call* const> calls) noexcept {
         for (const Call* const call : calls) {
             __builtin_prefetch(call);
@@ -149,7 +149,7 @@ class CallLane {
     std::vector<Call*> _calls;
 };
 
-/// Owns the calls. Only the lanes are for the engine's thread.
+/// Owns the pool of calls and the queues to and from the engine. The engine's thread may use only the queues.
 class CallQueue {
   public:
     CallLane sent;

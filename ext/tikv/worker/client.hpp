@@ -13,11 +13,11 @@
 
 namespace ycsbpy::engine {
 
-/// The most rows that one request of a scan asks for, as in TiKV's Go client. For a transactional scan, a store
-/// allocates room for all of them at once, and ends if it cannot.
+/// The maximum rows per scan request, as in TiKV's Go client. For a transactional scan, a store allocates memory for
+/// all rows at once, and exits if that fails.
 inline constexpr std::uint64_t kPageRows = 10'240;
 
-/// The current request of an operation: a raw command, or the one after the slash in a transaction.
+/// The current request of an operation. Each value lists its raw / transactional command.
 enum class Stage : std::uint8_t {
     read,             ///< RawGet / KvGet of a read or read-modify-write
     read_for_update,  ///< RawGet / KvGet for the row that an update changes
@@ -33,18 +33,18 @@ enum class Wait : std::uint8_t {
     nothing,    ///< the client has ended, or the worker is processing it
     due,        ///< the intended start of its operation
     pause,      ///< the end of the pause before the next attempt
-    sending,    ///< the end of the pass, which sends its request
+    sending,    ///< the end of the event loop iteration, which sends its request
     region,     ///< the Region of its key
     answer,     ///< the store's response
     parts,      ///< the parts of its batch
     timestamp,  ///< a timestamp from PD
-    lock,       ///< the control plane's answer to a question about a lock or its transaction
+    lock,       ///< the control plane's resolution of a lock or a transaction
 };
 
 struct Call;
 struct Transaction;
 
-/// For a scan, `key` is the next start key, with the table's prefix.
+/// The state of one client's current TiKV operation. For a scan, `key` is the next start key, with the table's prefix.
 struct Client : PhaseClient {
     std::string row;           ///< the row that an update has read and will change
     std::int64_t sent_ns = 0;  ///< when the current attempt was sent
@@ -57,15 +57,15 @@ struct Client : PhaseClient {
     std::uint32_t owner = kNoClient;           ///< for a part of a batch: the client that the batch belongs to
     std::vector<std::uint32_t> rows;           ///< for a part of a batch: its rows, sorted by key
     std::shared_ptr<Transaction> transaction;  ///< only if operations are transactions; parts of batches have none
-    Call* call = nullptr;                      ///< only if the operation, or that of this part, is a call from Python
+    Call* call = nullptr;                      ///< the call from Python that is being served, if any
     Stage stage = Stage::read;
     Wait wait = Wait::nothing;
     bool uncertain = false;       ///< an earlier attempt of this write may have been applied
-    std::string_view last_error;  ///< a string literal
+    std::string_view last_error;  ///< name of the last error; must be a string literal
     std::string last_detail;
     TimeAccount times;
 
-    /// How many rows the next request of a drawn scan asks for.
+    /// The row limit for the next request of a scan.
     [[nodiscard]] std::uint64_t page() const noexcept { return std::min(op.scan_length - scanned, kPageRows); }
     [[nodiscard]] bool is_part() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool writes() const noexcept {

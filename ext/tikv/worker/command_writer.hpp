@@ -22,7 +22,7 @@ class CommandWriter {
     CommandWriter(const Plan& plan, const OperationSource& source, RowLayout& layout)
         : _plan(plan), _source(source), _layout(layout), _options{plan.column_family, plan.ttl} {}
 
-    /// Write the request of a client without batches.
+    /// Encode the current request of a single-row operation or a scan.
     void write(const Client& client, http2::Buffer& out, std::string_view context) const {
         namespace commands = kvproto::commands;
         const kvproto::SplitKey key{_plan.key_prefix, client.key};
@@ -65,7 +65,7 @@ class CommandWriter {
         }
     }
 
-    /// Write the new value of a client's row to `place_for(size)`.
+    /// Write the new value of a client's row into the buffer that `place_for(size)` returns.
     template <class PlaceFor>
     void write_value(const Client& client, PlaceFor&& place_for) const {
         if (_source.spec().writes_blindly(client.op.kind)) {

@@ -27,7 +27,7 @@ namespace ycsbpy::engine {
 template <class Owner, class Connection = StoreConnection<Owner>>
 class Connections {
   public:
-    /// Number for events of finished DNS lookups.
+    /// The event id that signals finished DNS lookups.
     static constexpr std::uint32_t kNames = 0xFFFFFFFE;
 
     /// Opens `width` connections to each store, for `clients` clients. Uses TLS if `tls` is not null. `first_id` is
@@ -88,7 +88,7 @@ class Connections {
         });
     }
 
-    /// Whether a store still answers raw writes, on any connection.
+    /// Whether a raw write to this store has succeeded recently, on any connection.
     [[nodiscard]] bool is_writing(std::uint64_t store_id, std::int64_t now) const {
         return std::ranges::any_of(_all, [&](const auto& connection) {
             return connection != nullptr && connection->store_id() == store_id && connection->is_writing(now);
@@ -172,14 +172,14 @@ class Connections {
   private:
     static constexpr std::size_t kReadRoom = std::size_t{256} << 10;
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
-    static constexpr std::uint64_t kFewest = 64;  ///< commands per message; longer messages save little
+    static constexpr std::uint64_t kFewest = 64;  ///< minimum commands per message; longer messages save little
 
     struct Pool {
         std::vector<std::uint32_t> numbers;
         std::size_t next = 0;
     };
 
-    /// What the event loop knows about a connection.
+    /// A connection's registration in the event loop.
     struct State {
         std::uint32_t watched = 0;  ///< the connection's `sockets()` when its socket was registered
         bool watches_write = false;

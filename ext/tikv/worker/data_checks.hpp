@@ -17,17 +17,17 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Verifies the rows that are read, and logs writes. A CRTP base of `Worker`.
 template <class Worker>
 class DataChecks {
   protected:
-    /// Why a read has failed although the store has answered. `error` is empty if it has not.
+    /// An error in the data that a read returned. `error` is empty if the data is valid.
     struct Problem {
         std::string_view error;
         std::string detail;
     };
 
-    /// Check the answer to a read: a value, or null if there is no record.
+    /// Verify the result of a read. `value` is null if the record does not exist.
     [[nodiscard]] Problem problem_of(const Operation& op, Stage stage, std::string_view key,
                                      const std::string_view* value) {
         if (is_absent(op.record)) [[unlikely]] {
@@ -57,7 +57,7 @@ class DataChecks {
         if (self()._plan.strict == nullptr || client.op.kind == OpKind::read || client.op.kind == OpKind::scan) {
             return;
         }
-        const std::int64_t now = loop::now_ns();  // after the answer has arrived, or writes could seem to be in order
+        const std::int64_t now = loop::now_ns();  // taken after the response, or overlapping writes could seem ordered
         if (client.batch == nullptr) {
             return log_write(client.op, outcome, client.uncertain, client.start_ns, now);
         }
@@ -94,7 +94,7 @@ class DataChecks {
         return problem.empty() ? std::string() : self()._violations.add(key, problem);
     }
 
-    /// `uncertain`: an earlier attempt may still be applied, even if a later one has succeeded.
+    /// Log one write. If `uncertain`, an earlier attempt may still be applied, even if a later one has succeeded.
     void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
         const std::uint64_t number = integrity::write_number(op.number, self()._plan.domain);
         integrity::WriteLog& log = self()._plan.strict->log();

@@ -25,7 +25,7 @@ Plan fitted(Plan plan) {
     return plan;
 }
 
-/// For workers without clients.
+/// Create a placeholder source for an engine that only serves calls from Python.
 OperationSource unused_source() {
     return OperationSource::for_given({""}, false, nullptr);
 }

@@ -26,7 +26,7 @@ class Engine final : public PhaseEngine {
   public:
     /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
     Engine(Plan plan, const OperationSource& source);
-    /// An engine that draws nothing, for a plan with calls.
+    /// Create an engine that only serves calls from Python, and generates no operations.
     explicit Engine(Plan plan);
     ~Engine() override;
 
@@ -50,14 +50,14 @@ class Engine final : public PhaseEngine {
     /// Stores that lead Regions but whose address is unknown.
     [[nodiscard]] std::vector<std::uint64_t> stores_without_address() const;
 
-    /// Questions of the threads to PD. Waits up to `wait_ns` for the first one. Returns at once when the phase is over.
+    /// Take the threads' pending PD queries. Waits up to `wait_ns` for the first. Returns at once after the phase.
     [[nodiscard]] Wanted questions(std::int64_t wait_ns);
 
-    /// Tell the threads that the last questions taken have been handled and the map is up to date. `problem` says why
-    /// PD could not answer, or is empty.
+    /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
+    /// error message if PD did not respond.
     void answered(std::string problem);
 
-    /// The next question about transactions; see `LockQuestions::take`.
+    /// Take the next request to resolve a lock or a transaction; see `LockQuestions::take`.
     [[nodiscard]] std::optional<LockQuestion> lock_question(std::int64_t wait_ns);
     void lock_answered(LockAnswer answer);
 
@@ -69,10 +69,10 @@ class Engine final : public PhaseEngine {
     /// Addresses of the stores that lead Regions, by their id.
     [[nodiscard]] std::map<std::uint64_t, std::string> addresses() const;
 
-    /// What each store answered since the last call.
+    /// Return and reset each store's service times and number of failed requests.
     [[nodiscard]] std::vector<StoreRow> take_store_counts();
 
-    /// Where the time went since the last call. Rows with the same kind and name must be added.
+    /// Return and reset the latency breakdown. Rows with the same kind and name must be added.
     [[nodiscard]] std::vector<TimeRow> take_times();
 
     /// A uniform sample of the requests since the last call.

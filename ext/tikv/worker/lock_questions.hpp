@@ -1,4 +1,5 @@
-// Queue of questions about transactions to the control plane, and the answers. See databases/tikv/lock_questions.py.
+// A queue of requests to the Python control plane to resolve locks and transactions. See
+// ycsbpy/databases/tikv/lock_questions.py.
 #pragma once
 
 #include <chrono>
@@ -25,7 +26,7 @@ class LockQuestions {
         _some.notify_one();
     }
 
-    /// Take the oldest question. Waits for it up to `wait_ns`, but not after `close`.
+    /// Take the oldest query. Waits up to `wait_ns` for one, unless the queue is closed.
     [[nodiscard]] std::optional<LockQuestion> take(std::int64_t wait_ns) {
         std::unique_lock lock(_mutex);
         _some.wait_for(lock, std::chrono::nanoseconds(wait_ns), [this] { return _is_closed || !_questions.empty(); });

@@ -1,4 +1,4 @@
-// What the engine for TiKV asks and reports.
+// The messages between the TiKV engine and its control plane in Python: queries, their results, and statistics.
 #pragma once
 
 #include <cstddef>
@@ -11,9 +11,9 @@
 
 namespace ycsbpy::engine {
 
-// ---- questions, and the answers
+// ---- queries and their results
 
-/// Questions that are asked together.
+/// The routing information to fetch from PD: Regions of key ranges, store addresses, and PD's leader.
 struct Wanted {
     std::vector<tikv::KeyRange> ranges;
     std::vector<std::uint64_t> stores;
@@ -22,7 +22,7 @@ struct Wanted {
     [[nodiscard]] bool empty() const noexcept { return ranges.empty() && stores.empty() && !pd_leader; }
 };
 
-/// Identifies the client that waits for an answer.
+/// Identifies the client that waits for a lock to be resolved.
 struct LockTicket {
     std::uint32_t thread = 0;
     std::uint32_t client = 0;
@@ -30,8 +30,8 @@ struct LockTicket {
     std::uint64_t lock_ts = 0;  ///< start timestamp of the lock's transaction
 };
 
-/// Either about a lock that a request has met, or, if `lock` is empty, whether the client's own transaction was
-/// committed.
+/// A request to resolve a lock that blocks a client. If `lock` is empty, it requests the commit status of the client's
+/// own transaction.
 struct LockQuestion {
     LockTicket ticket;
     std::uint64_t start_ts = 0;
@@ -39,18 +39,18 @@ struct LockQuestion {
     bool is_write = false;
     std::string primary;
     std::vector<std::string> keys;
-    std::int64_t deadline_ns = 0;  ///< the client waits until then
+    std::int64_t deadline_ns = 0;  ///< when the client stops waiting
 };
 
-/// The first four values match `ycsbpy.databases.tikv.lock_questions.LockState`.
+/// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.lock_questions.LockState`.
 enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, not_found_out = 4 };
 
 struct LockAnswer {
     LockTicket ticket;
     LockState state = LockState::not_found_out;
     std::int64_t pause_ns = 0;
-    std::uint64_t commit_ts = 0;  ///< of the client's own transaction; 0: it was rolled back
-    std::string problem;          ///< for `not_found_out`
+    std::uint64_t commit_ts = 0;  ///< commit timestamp of the client's own transaction; 0: it was rolled back
+    std::string problem;          ///< the error message for `not_found_out`
 };
 
 // ---- reports
@@ -70,15 +70,15 @@ struct LostStore {
     std::uint64_t operations = 0;  ///< operations that have waited for the store since then
 };
 
-/// What one store answered. `service` is packed (`recording/coarse_counts.hpp`) and has the successful requests and
-/// those that got no answer; `failed` counts all but the successful ones, also if they were repeated.
+/// The request statistics of one store. `service` is a packed histogram (`recording/coarse_counts.hpp`) of successful
+/// requests and those without a response. `failed` counts all unsuccessful requests, even retried ones.
 struct StoreRow {
     std::uint64_t id = 0;
     std::string service;
     std::uint64_t failed = 0;
 };
 
-/// One sum over the operations of a kind (`time_sums.hpp`).
+/// One component of the latency breakdown, summed over the operations of one kind (`time_sums.hpp`).
 struct TimeRow {
     std::uint32_t kind = 0;
     std::string name;

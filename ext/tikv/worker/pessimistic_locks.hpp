@@ -1,13 +1,13 @@
-// How a worker takes the pessimistic locks of a call: of the keys that it reads for a change, or before a commit, of
-// those that are not locked yet.
+// Acquires the pessimistic locks of a call: on keys that are read for update and, before a commit, on the remaining
+// keys.
 //
-// Keys are locked in order, one Region after the other, so one call cannot cause a deadlock. Several calls can, if they
-// lock keys out of order. Such a transaction gives up when the store has let it wait in vain, so no deadlock lasts,
-// also if no store detects it.
+// Keys are locked in order, one Region after the other, so one call cannot cause a deadlock. Several calls can. A
+// transaction that locks out of key order therefore aborts when its lock wait times out. This breaks deadlocks even if
+// no store detects them.
 //
 // Locks last 20 seconds, unless Python renews them. Stores keep them only in memory, and lose them with their
-// leadership. So all locked keys are prewritten, also those that are not written: this fails if a lock was lost and
-// another transaction has used the key.
+// leadership. So all locked keys are prewritten, even unchanged ones: this fails if a lock was lost and another
+// transaction has used the key.
 #pragma once
 
 #include <algorithm>
@@ -28,7 +28,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP). The client's `rows` are those that remain to be locked.
+/// Acquires and releases pessimistic locks. A CRTP base of `Worker`. The client's `rows` are those still to be locked.
 template <class Worker>
 class PessimisticLocks {
   protected:
@@ -103,7 +103,7 @@ class PessimisticLocks {
 
   private:
     static constexpr std::int64_t kLifeNs = 20'000'000'000;
-    static constexpr std::int64_t kSpareNs = 3'000'000'000;  ///< beyond a time limit that is shorter than that
+    static constexpr std::int64_t kSpareNs = 3'000'000'000;  ///< how long a lock outlasts a short timeout
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 

@@ -1,4 +1,4 @@
-// What the engine for TiKV has to do in one phase.
+// The configuration of the TiKV engine for one phase.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace ycsbpy::engine {
 
 class CallQueue;
 
-/// Which replicas are asked to read.
+/// Which replicas serve reads.
 enum class ReplicaRead : std::uint8_t { leader = 0, follower = 1, mixed = 2 };
 
 /// How operations use transactions.
@@ -24,14 +24,14 @@ struct TransactionOptions {
     bool are_on = false;  ///< each operation or batch is one transaction; otherwise, the raw commands are used
     bool one_pc = true;   ///< allow one-phase commit
     bool async_commit = true;
-    std::uint32_t timestamps = 1;  ///< with 2, these commits take another one as their minimum
-    std::uint64_t retries = 0;     ///< how often a transaction is repeated after a write conflict
+    std::uint32_t timestamps = 1;  ///< with 2, one-phase and async commits fetch a second timestamp as their minimum
+    std::uint64_t retries = 0;     ///< maximum retries of a transaction after write conflicts
 };
 
 /// Settings of the phase and the cluster.
 struct Plan : PhasePlan {
-    std::uint32_t clients_per_store = 1;  ///< how many each thread has at least; limits the number of threads
-    std::uint32_t connections = 1;        ///< to each store, divided among the threads; each thread has at least one
+    std::uint32_t clients_per_store = 1;  ///< minimum per thread and store; limits the number of threads
+    std::uint32_t connections = 1;        ///< connections per store, divided among the threads; at least one each
     std::uint32_t batch_limit = 128;
     bool repeats_writes =
         false;  ///< whether an insert without a response may be sent again; safe in a load, where nothing else writes
@@ -40,7 +40,7 @@ struct Plan : PhasePlan {
     std::string column_family;      ///< empty: the default column family
     std::uint64_t api_version = 0;  ///< a kvrpcpb.APIVersion; from V2 on, Region boundaries are encoded keys
     std::uint64_t keyspace_id = 0;
-    std::uint64_t ttl = 0;  ///< seconds
+    std::uint64_t ttl = 0;  ///< time to live of written values, in seconds
     TransactionOptions transactions;
     ReplicaRead replica_read = ReplicaRead::leader;
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off

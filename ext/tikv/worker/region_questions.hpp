@@ -1,8 +1,8 @@
-// Queue of questions to PD: which Regions hold certain keys, which stores now lead the Regions of a store that cannot
-// be reached, and which member of PD is the leader.
+// A queue of PD queries: which Regions hold certain keys, which stores now lead the Regions of an unreachable store,
+// and which PD member is the leader.
 //
-// The control plane takes all due questions together. A question that several threads have is asked once. Repeated
-// questions are delayed with an increasing backoff to limit the load on PD.
+// The control plane takes all due queries together. Duplicates from several threads are merged. Repeated queries are
+// delayed with an increasing backoff to limit the load on PD.
 #pragma once
 
 #include <algorithm>
@@ -26,7 +26,7 @@ namespace ycsbpy::engine {
 
 class Questions {
   public:
-    /// Ask which Regions hold a range of keys.
+    /// Queue a query for the Regions that hold a range of keys.
     void ask_range(tikv::KeyRange range) {
         const std::lock_guard lock(_mutex);
         if (!is_asked_already(range.start)) {
@@ -37,9 +37,8 @@ class Questions {
         }
     }
 
-    /// Ask for the address of a store and for the leaders of the Regions that it led. The question is repeated until
-    /// the store responds (`store_responded`) or `kSuspectNs` has passed, because PD learns of new leaders with a
-    /// delay.
+    /// Queue a query for a store's address and the current leaders of its Regions. It is repeated until the store
+    /// responds (`store_responded`) or `kSuspectNs` has passed, because PD learns of new leaders with a delay.
     void suspect_store(std::uint64_t store_id) {
         const std::lock_guard lock(_mutex);
         Topic& topic = _stores[store_id];
@@ -47,13 +46,13 @@ class Questions {
         topic.want(loop::now_ns());
         _some.notify_one();
     }
-    /// Ask which member of PD is the leader.
+    /// Queue a query for PD's current leader.
     void ask_pd_leader() {
         const std::lock_guard lock(_mutex);
         _pd_leader.want(loop::now_ns());
         _some.notify_one();
     }
-    /// Data was received from a store at `received_ns`: stop asking about it.
+    /// Stop querying PD about a store, because the store sent data at `received_ns`.
     void store_responded(std::uint64_t store_id, std::int64_t received_ns) {
         const std::lock_guard lock(_mutex);
         const auto place = _stores.find(store_id);
@@ -62,7 +61,7 @@ class Questions {
         }
     }
 
-    /// Take all due questions. Waits up to `wait_ns` for the first one. Returns at once after `close`.
+    /// Take all due queries. Waits up to `wait_ns` for the first one. Returns at once after `close`.
     [[nodiscard]] Wanted take(std::int64_t wait_ns) {
         const std::int64_t until = loop::now_ns() + wait_ns;
         std::unique_lock lock(_mutex);
@@ -77,7 +76,7 @@ class Questions {
         }
     }
 
-    /// PD was asked these questions, successfully or not.
+    /// Mark PD queries as completed, successfully or not, and start their backoff.
     void answered(const Wanted& wanted) {
         const std::lock_guard lock(_mutex);
         const std::int64_t now = loop::now_ns();
@@ -99,7 +98,7 @@ class Questions {
         }
     }
 
-    /// When the next question is due; -1 if there is none.
+    /// When the next query is due; -1 if there is none.
     [[nodiscard]] std::int64_t due_ns() {
         const std::lock_guard lock(_mutex);
         return next_due();
@@ -119,11 +118,11 @@ class Questions {
 
     struct Topic {
         std::string end;                   ///< for a key range: its exclusive end
-        std::int64_t wanted_until_ns = 0;  ///< for a store: repeat the question until then
-        std::int64_t due_ns = 0;           ///< earliest time of the next question
-        std::uint32_t times = 0;           ///< how often it was asked in short succession
+        std::int64_t wanted_until_ns = 0;  ///< for a store: repeat the query until this time
+        std::int64_t due_ns = 0;           ///< earliest time of the next query
+        std::uint32_t times = 0;           ///< number of queries in short succession
         bool is_wanted = false;
-        bool is_asked = false;  ///< asked, but not answered yet
+        bool is_asked = false;  ///< sent to PD, but not completed yet
 
         [[nodiscard]] bool is_over(std::int64_t now) const noexcept {
             return !is_wanted && !is_asked && now >= due_ns + kQuietNs;

@@ -18,7 +18,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Looks up unknown Regions, and handles Region errors. A CRTP base of `Worker`.
 template <class Worker>
 class RegionSearch {
   protected:
@@ -109,7 +109,8 @@ class RegionSearch {
   private:
     static constexpr std::uint32_t kQuickAttempts = 8;  ///< attempts of one request without a pause
 
-    /// Calls can use any table. Its name follows the prefix of the keyspace, and ends with a colon.
+    /// The key range of the table that holds a key. Calls from Python can use any table, whose name follows the
+    /// keyspace prefix and ends with a colon.
     [[nodiscard]] tikv::KeyRange table_of(std::string_view key) {
         const Plan& plan = self()._plan;
         if (plan.calls == nullptr) {

@@ -20,7 +20,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Queues requests, and routes them to their Regions. A CRTP base of `Worker`.
 template <class Worker>
 class RequestQueue {
   protected:
@@ -66,7 +66,7 @@ class RequestQueue {
     /// Whether the client still waits for this request to be sent. Its operation may have timed out.
     [[nodiscard]] bool is_current(const Queued& queued) { return self()._clients[queued.client].turn == queued.turn; }
 
-    /// The first attempt of a read may go to a follower. All others go to the leader.
+    /// Choose the replica for a request. Only the first attempt of a read may go to a follower.
     [[nodiscard]] const tikv::CachedRegion& replica_for(const Client& client, const tikv::CachedRegion& region) {
         if (client.attempts != 0 || (client.stage != Stage::read && client.stage != Stage::scan)) {
             return region;
@@ -141,7 +141,7 @@ class RequestQueue {
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     std::vector<Queued> _queue;
-    std::array<http2::Buffer, kGroup> _room;  ///< for the keys of a group
+    std::array<http2::Buffer, kGroup> _room;  ///< buffers for the full keys of one group of requests
 };
 
 }  // namespace ycsbpy::engine

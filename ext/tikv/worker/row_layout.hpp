@@ -1,7 +1,7 @@
-// Where the fields of a row are. A layout is kept from row to row, because most rows of a table have the same one.
+// Caches the offsets of a row's fields, because most rows of a table have the same layout.
 //
-// Decoding a row is slow: only a field's header tells where the next field begins. But a row that has the size and the
-// headers of the last one has its fields in the same places, and all its headers can be compared at the same time.
+// Decoding a row is slow, because each field's offset depends on the previous header. But a row with the same size and
+// headers as the previous row has the same offsets, and its headers can all be compared in parallel.
 #pragma once
 
 #include <algorithm>
@@ -22,23 +22,23 @@ namespace ycsbpy::engine {
 
 class RowLayout {
   public:
-    /// The place of a field in its row.
+    /// The location of a field in its row.
     struct Place {
         std::int64_t column;
         std::size_t begin;
         std::size_t end;
-        std::uint64_t header;       ///< the bytes before the value, the first one lowest
-        std::uint64_t header_mask;  ///< selects them from the word at `begin`
+        std::uint64_t header;       ///< the bytes before the value, little-endian
+        std::uint64_t header_mask;  ///< selects the header's bytes from the word at `begin`
     };
 
-    /// Become the layout of this row. Throws like `row::Reader` if the row is invalid.
+    /// Update the cached layout to match this row. Throws like `row::Reader` if the row is invalid.
     void read(std::string_view row) {
         if (!fits(row)) {
             decode(row);
         }
     }
 
-    /// The place of a column; null if the row lacks it, or if its columns are not in ascending order.
+    /// Find a column's location. Returns null if the row lacks it, or if the columns are not in ascending order.
     [[nodiscard]] const Place* find_in_order(std::int64_t column) const noexcept {
         if (!_is_in_order) {
             return nullptr;
@@ -91,7 +91,7 @@ class RowLayout {
     }
 
     std::vector<Place> _places;
-    std::size_t _size = kNoSize;  ///< of the row; `kNoSize` if the next row cannot be compared with it
+    std::size_t _size = kNoSize;  ///< size of the last row; `kNoSize` if its layout cannot be reused
     bool _is_in_order = false;
 };
 

@@ -13,7 +13,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Processes the responses to reads and scans. A CRTP base of `Worker`.
 template <class Worker>
 class RowReads {
   protected:

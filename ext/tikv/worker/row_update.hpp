@@ -21,8 +21,8 @@ namespace ycsbpy::engine {
 
 class RowUpdate {
   public:
-    /// `layout` is kept from row to row. `given` are the bytes of a given operation, which have the names of its fields
-    /// that are not configured.
+    /// Plan the update of a row. `layout` is a cache shared between rows. For an operation from Python, `given` has its
+    /// bytes, which include the names of fields that are not configured.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<ValuePlan>& changes,
               std::span<const char> given = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kNamed || !cut_at(row, layout, changes.front())) {
@@ -64,8 +64,8 @@ class RowUpdate {
         [[nodiscard]] std::size_t length() const noexcept { return change != nullptr ? change->length : value.size(); }
     };
 
-    /// The usual case: the columns are in order, and the one that changes exists. Then the others are copied in two
-    /// pieces. Returns false otherwise.
+    /// Split the row around the one changed field, so that the rest is copied in two pieces. Returns false unless the
+    /// columns are in order and the field exists.
     [[nodiscard]] bool cut_at(std::string_view row, RowLayout& layout, const ValuePlan& change) {
         layout.read(row);
         const RowLayout::Place* const place = layout.find_in_order(change.field);
@@ -79,7 +79,7 @@ class RowUpdate {
         return true;
     }
 
-    /// Change the field that has the name with which the new value begins, or add it after all others.
+    /// Replace or append a field that is stored by name. The new value begins with that name.
     void change_named(const ValuePlan& change, std::span<const char> given) {
         const std::string_view value(given.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
@@ -131,7 +131,7 @@ class RowUpdate {
     }
 
     std::string_view _before;
-    const ValuePlan* _only = nullptr;  ///< null: the row is in `_parts`
+    const ValuePlan* _only = nullptr;  ///< the only changed field; null if the row is in `_parts`
     std::string_view _after;
     std::vector<Part> _parts;
     std::size_t _size = 0;

@@ -1,7 +1,7 @@
-// How a worker serves calls from Python (`calls.hpp`).
+// Executes key-value calls from Python (`calls.hpp`).
 //
-// Each call is the operation of a client, so it shares the code for Regions, retries, time limits, batches and
-// transactions with drawn operations. Only its keys and values come from elsewhere, and its result goes back there.
+// Each call runs as the operation of a client, so it shares the code for Regions, retries, timeouts, batches and
+// transactions with natively generated operations. Only its keys, values and result are exchanged with Python.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Executes key-value calls from Python. A CRTP base of `Worker`.
 template <class Worker>
 class ServedCalls {
   protected:
@@ -60,8 +60,8 @@ class ServedCalls {
         self().issue(index);
     }
 
-    /// Limit the next request of a scan to a Region. Returns false if it needs a later Region, which the client's key
-    /// names then.
+    /// Limit the next scan request to a Region. If a reverse scan must start in a later Region, move the client's key
+    /// there and return false.
     [[nodiscard]] static bool cut_scan(Client& client, const tikv::CachedRegion& region) {
         Call& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
@@ -76,7 +76,7 @@ class ServedCalls {
         return true;
     }
 
-    /// A store has answered a read or a raw write without an error.
+    /// Process the successful response to a read or a raw write.
     void call_answered(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
         Call& call = *client.call;
         if (client.writes()) {
@@ -158,7 +158,7 @@ class ServedCalls {
         }
     }
 
-    /// The drawn operation that takes the same steps.
+    /// The kind of YCSB operation that sends the same requests as this call.
     [[nodiscard]] static OpKind kind_of(const Call& call) noexcept {
         if (call.kind == CallKind::get || call.kind == CallKind::scan) {
             return call.kind == CallKind::get ? OpKind::read : OpKind::scan;
@@ -204,7 +204,8 @@ class ServedCalls {
 
     // ---- scans
 
-    /// A reverse scan looks for its Region with a key just below the end of its range; `cut_scan` corrects it.
+    /// Send the next request of a scan. A reverse scan looks up its Region with a key just below the end of its range;
+    /// `cut_scan` corrects a wrong guess.
     void scan_rest(Client& client, std::uint32_t index) {
         const Call& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;
@@ -243,7 +244,7 @@ class ServedCalls {
 
     std::vector<Call*> _taken;
     std::vector<Call*> _ended;
-    std::array<std::vector<std::uint32_t>, 2> _free;  ///< clients without and with a batch
+    std::array<std::vector<std::uint32_t>, 2> _free;  ///< idle clients: [0] without a batch, [1] with one
     FoundValues _values;
 };
 

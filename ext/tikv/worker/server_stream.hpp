@@ -27,7 +27,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `StoreConnection` and `TimestampStream`.
+/// A connection with one long-lived gRPC stream. The base class of `StoreConnection` and `TimestampStream`.
 class ServerStream {
   public:
     enum class State : std::uint8_t { resolving, connecting, securing, open, lost };
@@ -187,7 +187,8 @@ class ServerStream {
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _leaving = true; }
 
   protected:
-    /// Does not connect yet; see `dial`. Uses TLS if `tls` is not null. The TLS context must outlive the connection.
+    /// Create the stream without connecting; see `dial`. Uses TLS if `tls` is not null, which must then outlive the
+    /// stream.
     ServerStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
         : _http2(http2::Role::client, config(), *this), _address(address), _tls(tls) {
         _call.start(grpc::CallKind::streaming);
@@ -202,7 +203,7 @@ class ServerStream {
         }
     }
 
-    /// Like `send`, as a unary call. `unary_ended` gets the `id`, unless the connection is lost before.
+    /// Send a message as a unary call. `unary_ended` receives the `id`, unless the connection is lost first.
     void send_unary(std::string_view path, http2::Bytes message, std::uint64_t tag, std::uint64_t id) {
         const std::uint32_t stream = _http2.open(head_of(path), id);
         if (stream != 0 && _http2.send(stream, message, tag, true)) {
@@ -222,25 +223,26 @@ class ServerStream {
 
   private:
     static constexpr std::int64_t kSecond = 1'000'000'000;
-    static constexpr std::int64_t kConnectNs = 2 * kSecond;     ///< time limit to connect to one address
-    static constexpr std::int64_t kReadyNs = 5 * kSecond;       ///< also including TLS and the HTTP/2 settings
-    static constexpr std::int64_t kLateNs = 1 * kSecond;        ///< silence before a PING if requests are in flight
-    static constexpr std::int64_t kSilentNs = 3 * kSecond / 2;  ///< the same, and time for the answer to the PING
-    static constexpr std::int64_t kIdleNs = 10 * kSecond;       ///< silence before a PING if no requests are in flight
-    static constexpr std::int64_t kPatienceNs = 3 * kSecond;    ///< time limit for the response to a PING
+    static constexpr std::int64_t kConnectNs = 2 * kSecond;  ///< timeout for connecting to one address
+    static constexpr std::int64_t kReadyNs = 5 * kSecond;    ///< timeout including TLS and the HTTP/2 settings
+    /// wait for data before a PING, with requests in flight
+    static constexpr std::int64_t kLateNs = 1 * kSecond;
+    static constexpr std::int64_t kSilentNs = 3 * kSecond / 2;  ///< `kLateNs` plus time for the response to the PING
+    static constexpr std::int64_t kIdleNs = 10 * kSecond;       ///< idle time before a PING, without requests in flight
+    static constexpr std::int64_t kPatienceNs = 3 * kSecond;    ///< timeout for the response to a PING
 
-    /// The server has sent its HTTP/2 settings for the first time.
+    /// Called when the server has sent its first HTTP/2 settings.
     virtual void ready() = 0;
-    /// `send` the requests that are ready. Data is written after it.
+    /// Pass the pending requests to `send`. Called just before the socket is written.
     virtual void prepare() = 0;
     /// Process a message. Returns false if it is invalid.
     [[nodiscard]] virtual bool received(std::string_view message) = 0;
-    /// A message passed to `send` is no longer needed.
+    /// Called when the buffer of a message passed to `send` can be reused.
     virtual void released(std::uint64_t tag, http2::Sent sent) = 0;
     /// Whether nobody waits for a response.
     [[nodiscard]] virtual bool is_idle() const noexcept = 0;
 
-    /// A call of `send_unary` has ended. If its status is OK, it has an answer.
+    /// Called when a unary call has ended. The response is valid only if the status is OK.
     virtual void unary_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
 
     struct Unary {
@@ -272,7 +274,7 @@ class ServerStream {
         return config;
     }
 
-    /// The attempt to connect has succeeded or failed.
+    /// Handle the result of a TCP connection attempt.
     void connected() {
         const int error = loop::connect_error(_wire.fd());
         if (error != 0) {
@@ -367,9 +369,9 @@ class ServerStream {
     http2::Connection<ServerStream> _http2;
     std::string _address;
     const loop::TlsContext* _tls;
-    grpc::Call _call{std::numeric_limits<std::uint32_t>::max()};  ///< stores answer up to 128 requests in one message
+    grpc::Call _call{std::numeric_limits<std::uint32_t>::max()};  ///< no size limit: a message has up to 128 responses
     std::uint32_t _stream = 0;
-    std::unordered_map<std::uint32_t, Unary> _unary;  ///< by their stream
+    std::unordered_map<std::uint32_t, Unary> _unary;  ///< pending unary calls by stream id
     std::vector<loop::Endpoint> _endpoints;
     std::size_t _tried = 0;  ///< number of endpoints tried
     loop::Wire _wire;

@@ -36,15 +36,15 @@ struct PdLeader {
     std::uint64_t cluster_id = 0;
 };
 
-/// Tells threads that PD was asked about these key ranges. The Region map already has the result.
+/// Notifies the threads that a PD query for these key ranges has completed. The Region cache is already updated.
 struct Answered {
     std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
-    std::string problem;                                 ///< why PD could not be asked; empty: PD has answered
-    std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the map after PD's answer
-    std::vector<tikv::KeyRange> forgotten;  ///< Regions that clients removed while PD was asked; sorted as well
+    std::string problem;                                 ///< why the query failed; empty on success
+    std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the Region cache after PD's response
+    std::vector<tikv::KeyRange> forgotten;               ///< Regions that clients invalidated during the query; sorted
 
-    /// Whether PD was asked about a key, and has named no leader. The present map cannot tell that: a client that gets
-    /// a Region error may remove the Region at any time after PD has told it.
+    /// Whether the query covered a key but PD returned no leader for it. The current cache cannot show this, because a
+    /// client may invalidate the Region at any time after PD's response.
     [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
         return tikv::contains(ranges, key) && !result->locates(key) && !tikv::contains(forgotten, key);
     }
@@ -105,10 +105,10 @@ struct Shared final : SharedPhase {
     loop::Resolver resolver;
     std::vector<Inbox> inboxes;
 
-    /// The next questions for PD. For each store that may be down, they include the key ranges of its Regions.
+    /// Take the next PD queries. For each store that may be down, they include the key ranges of its Regions.
     [[nodiscard]] Wanted questions_due(std::int64_t wait_ns) {
         Wanted wanted = questions.take(wait_ns);
-        regions.take_forgotten();  // PD's answer will be newer
+        regions.take_forgotten();  // PD's response will be newer
         const auto snapshot = regions.latest().first;
         for (const std::uint64_t store_id : wanted.stores) {
             std::ranges::move(snapshot->led_by(store_id), std::back_inserter(wanted.ranges));
@@ -116,10 +116,10 @@ struct Shared final : SharedPhase {
         return wanted;
     }
 
-    /// Tell all threads that these questions were answered. Update the Region map with PD's response first.
+    /// Notify all threads that these PD queries are complete. Update the Region cache with PD's response first.
     void answer(Wanted wanted, std::string problem) {
         questions.answered(wanted);
-        auto result = regions.latest().first;  // taken first, so that all that it lacks is among the forgotten Regions
+        auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below
         const auto answered = std::make_shared<Answered>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
                                                          std::move(result), tikv::joined(regions.take_forgotten()));
         for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
@@ -127,7 +127,7 @@ struct Shared final : SharedPhase {
         }
     }
 
-    /// Null if PD's leader is not known yet.
+    /// The leader of PD; null if it is not known yet.
     [[nodiscard]] std::shared_ptr<const PdLeader> pd_leader() {
         const std::lock_guard lock(_pd_mutex);
         return _pd_leader;

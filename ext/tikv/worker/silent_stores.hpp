@@ -18,13 +18,13 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP).
+/// Detects unresponsive stores, and redirects their requests. A CRTP base of `Worker`.
 template <class Worker>
 class SilentStores {
   protected:
     [[nodiscard]] const StoreContacts& stores() const noexcept { return _stores; }
 
-    /// A store has sent its HTTP/2 settings on a new connection.
+    /// Record that a store has sent its HTTP/2 settings on a new connection.
     void store_ready(std::uint64_t store_id, std::int64_t now) { data_received(store_id, now); }
 
     /// When `check_responses` should be called next.
@@ -115,8 +115,8 @@ class SilentStores {
         self()._shared.questions.store_responded(store_id, at);
     }
 
-    /// Other stores may lead the Regions of late requests by now. Ask PD, and redirect these requests. A store can be
-    /// late with requests although it answers PINGs and other requests, for example if its disk hangs.
+    /// Query PD for the current leaders of overdue requests, and redirect the requests whose leader has moved. A store
+    /// can stall some requests while it responds to PINGs and other requests, for example if its disk hangs.
     void look_for_new_leaders(std::int64_t now) {
         for (std::uint32_t index = 0; index < self()._clients.size(); ++index) {
             Client& client = self()._clients[index];

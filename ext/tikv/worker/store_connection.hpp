@@ -25,12 +25,13 @@
 
 namespace ycsbpy::engine {
 
-/// `Owner` is `Worker`; the connection calls its `store_ready` and `answered`. A template avoids a virtual call for
-/// each command.
+/// A BatchCommands connection to one store. It calls `store_ready` and `answered` of its `Owner`, the `Worker`. A
+/// template avoids a virtual call for each command.
 template <class Owner>
 class StoreConnection final : public ServerStream {
   public:
-    /// Does not connect yet; see `dial`. Uses TLS if `tls` is not null. The TLS context must outlive the connection.
+    /// Create the stream without connecting; see `dial`. Uses TLS if `tls` is not null, which must then outlive the
+    /// stream.
     StoreConnection(Owner& owner, std::uint64_t store_id, const std::string& address, const loop::TlsContext* tls)
         : ServerStream(address, tls, "/tikvpb.Tikv/BatchCommands"), _owner(owner), _store_id(store_id) {}
 
@@ -38,7 +39,7 @@ class StoreConnection final : public ServerStream {
     /// Number of commands without a response, including abandoned ones.
     [[nodiscard]] std::size_t in_flight() const noexcept override { return _slots.size() - _free_slots.size(); }
 
-    /// A raw write has succeeded at time `now`.
+    /// Record that a raw write succeeded at time `now`.
     void write_succeeded(std::int64_t now) noexcept { _written_ns = now; }
     /// Whether a raw write has succeeded in the last seconds.
     [[nodiscard]] bool is_writing(std::int64_t now) const noexcept { return now - _written_ns < kHungNs; }
@@ -73,15 +74,15 @@ class StoreConnection final : public ServerStream {
         return _open->bytes;
     }
 
-    /// Like `command`, for a compare-and-swap. It is alone in its batch, which is sent as a unary call.
+    /// Reserve a slot and a buffer for a compare-and-swap, which is sent alone as a unary call.
     [[nodiscard]] http2::Buffer& swap(std::uint32_t client, std::uint32_t& slot) {
         http2::Buffer& bytes = command(client, slot, 1);
         _open->is_swap = true;
         return bytes;
     }
 
-    /// Do not send the command in this slot if the store is not ready yet. Otherwise, ignore its response. Returns
-    /// whether the command may have been sent.
+    /// Abandon a command: drop it if the store is not ready yet, or else ignore its response. Returns whether the
+    /// command may have been sent.
     [[nodiscard]] bool abandon(std::uint32_t slot) noexcept {
         _slots[slot].client = kNoClient;
         _has_abandoned = _has_abandoned || !is_ready();
@@ -219,7 +220,7 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    /// Send none of the held batches, because they contain abandoned commands. The owner sends the others again.
+    /// Discard the unsent batches, because they contain abandoned commands. The owner resends the other commands.
     void take_back() {
         for (const Batch* const batch : std::exchange(_held, {})) {
             released(batch->place, http2::Sent::nothing);
@@ -236,7 +237,7 @@ class StoreConnection final : public ServerStream {
         return static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
     }
 
-    /// A command has ended. Returns the client that waits for it, or `kNoClient`.
+    /// Free a completed command's slot. Returns the client that waits for it, or `kNoClient`.
     [[nodiscard, gnu::flatten]] std::uint32_t free_slot(std::uint64_t id) {
         const std::uint32_t slot = slot_of(id);
         if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {

@@ -18,10 +18,10 @@
 
 namespace ycsbpy::engine {
 
-/// Contacts of one thread, or the merged contacts of several threads.
+/// The reachability of each store, as seen by one thread or merged from several.
 class StoreContacts {
   public:
-    /// Data was received from a store at time `at`.
+    /// Record that a store sent data at time `at`.
     void data_received(std::uint64_t store_id, std::int64_t at) {
         Contact& contact = _contacts[store_id];
         contact.received_ns = std::max(contact.received_ns, at);
@@ -46,7 +46,7 @@ class StoreContacts {
         contact.affected += operations - take(contact.waiting, operations);
     }
 
-    /// A connection was lost because the store did not respond. `error` must be a string literal.
+    /// Record that a connection was lost because the store did not respond. `error` must be a string literal.
     void unreachable(std::uint64_t store_id, std::int64_t at, std::string_view error, const std::string& detail) {
         Contact& contact = _contacts.at(store_id);
         contact.error = error;
@@ -97,14 +97,14 @@ class StoreContacts {
     /// Count one more operation that waits for a store that is unreachable.
     void count_waiting(std::uint64_t store_id) { ++_contacts.at(store_id).affected; }
 
-    /// Begin to count the waiting operations again. Those that have left for another leader remain affected.
+    /// Start a new count of waiting operations. Operations that moved to another leader still count as affected.
     void forget_waiting() {
         for (auto& [store_id, contact] : _contacts) {
             contact.counted = std::exchange(contact.waiting, 0);
         }
     }
 
-    /// Merge the contacts of another thread.
+    /// Merge another thread's view of the stores.
     void add(const StoreContacts& other) {
         for (const auto& [store_id, theirs] : other._contacts) {
             if (theirs.silent_ns != 0) {
@@ -138,7 +138,7 @@ class StoreContacts {
         std::int64_t silent_ns = 0;  ///< since when the thread has waited without a response; 0: it does not wait
         std::uint64_t affected = 0;  ///< operations that have waited for it since `silent_ns`
         std::uint64_t waiting = 0;   ///< operations on connections that are still open
-        std::uint64_t counted = 0;   ///< those of the count before, which `affected` already includes
+        std::uint64_t counted = 0;   ///< the previous value of `waiting`, which `affected` already includes
         bool is_unreachable = false;
         std::uint32_t failures = 0;  ///< failed connections since the store became unreachable
         std::int64_t retry_ns = 0;   ///< when to try the next connection
@@ -148,7 +148,7 @@ class StoreContacts {
         }
     };
 
-    /// Subtract up to `most` from a count, and return how much that was.
+    /// Subtract up to `most` from a count, and return the amount subtracted.
     static std::uint64_t take(std::uint64_t& count, std::uint64_t most) noexcept {
         const std::uint64_t taken = std::min(count, most);
         count -= taken;

@@ -1,4 +1,4 @@
-// Counts what each store answered as the leader of Regions: service times of requests, and failed requests.
+// Records the service times and the failed requests of each store.
 #pragma once
 
 #include <algorithm>
@@ -13,14 +13,14 @@
 
 namespace ycsbpy::engine {
 
-/// Counts of one thread, or the merged counts of several threads. Each store takes 4 KiB, which are used again after
-/// `move_to`: memory that is freed and allocated each second becomes fragmented.
+/// Request statistics by store, of one thread or merged from several. Each store's 4 KiB are reused after `move_to`,
+/// because freeing and allocating them every second fragments memory.
 class StoreCounts {
   public:
     void answered(std::uint64_t store_id, std::int64_t service_ns) {
         of(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
     }
-    /// `waited_ns` is how long the client waited in vain for an answer. The store needed at least that long.
+    /// Count a failed request. `waited_ns`, the wait without a response, is recorded as a lower bound of its latency.
     void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
         ++of(store_id).failed;
         if (waited_ns > 0) {
@@ -55,7 +55,7 @@ class StoreCounts {
     };
 
     [[nodiscard]] StoreTimes& of(std::uint64_t store_id) {
-        if (_last == nullptr || _last_id != store_id) {  // answers of one store arrive together
+        if (_last == nullptr || _last_id != store_id) {  // responses of one store arrive together
             _last = &_stores[store_id];
             _last_id = store_id;
         }

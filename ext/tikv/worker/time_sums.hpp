@@ -1,6 +1,6 @@
-// Sums up where the time of each kind of operation goes: timestamps, locks, retries, and successful requests with the
-// stages inside the store. It reads no clock. The parts of a batch run at the same time, so their sums can exceed the
-// time of the operation.
+// Breaks down the latency of each kind of operation into timestamps, locks, retries, and successful requests with their
+// stages inside the store. It reads no clock. The parts of a batch run concurrently, so their sums can exceed the
+// operation's latency.
 #pragma once
 
 #include <algorithm>
@@ -19,18 +19,18 @@
 
 namespace ycsbpy::engine {
 
-/// What `TimeSums` keeps for each client.
+/// The per-client state of the latency breakdown.
 struct TimeAccount {
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
 
-    std::uint32_t kind = kNone;   ///< of the operation; none for work that no operation waits for
+    std::uint32_t kind = kNone;   ///< the kind of operation; `kNone` for background work
     bool is_locked = false;       ///< the delay is due to another transaction
     std::int64_t delayed_ns = 0;  ///< when the last attempt was sent, if it has failed; otherwise 0
 };
 
 class TimeSums {
   public:
-    /// An attempt has failed. It counts as a delay, together with the time until the next one.
+    /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
     void failed(TimeAccount& account, std::int64_t sent_ns, bool is_locked = false) {
         end_delay(account, sent_ns);
         account.delayed_ns = sent_ns;
@@ -49,7 +49,7 @@ class TimeSums {
         Requests& requests = of(account).requests[type];
         ++requests.count;
         requests.ns += between(sent_ns, now);
-        // One answer in eight, at random. Decoding all of them would cost a few per cent of a transaction.
+        // Sample one response in eight. Decoding all of them would cost a few per cent of a transaction.
         if (kTypes[type].details != 0 && (requests.count == 1 || mix64(requests.count) % 8 == 0)) {
             add_details(requests, kTypes[type], answer.body, between(sent_ns, now));
         }
@@ -62,7 +62,7 @@ class TimeSums {
         }
     }
 
-    /// The operation goes on, or has ended.
+    /// Add the time since the last failed attempt, if any, to the retry or lock time.
     void end_delay(TimeAccount& account, std::int64_t now) {
         if (account.delayed_ns != 0 && account.kind != TimeAccount::kNone) [[unlikely]] {
             Sums& sums = of(account);
@@ -102,7 +102,7 @@ class TimeSums {
     struct Type {
         std::string_view name;  ///< as in TiKV's metrics
         std::uint32_t command;
-        std::uint32_t details;  ///< the field of the response; 0: it has none
+        std::uint32_t details;  ///< number of the response's ExecDetailsV2 field; 0: there is none
         bool writes;
     };
     static constexpr std::array<Type, 15> kTypes{{
@@ -134,7 +134,7 @@ class TimeSums {
         std::string_view name;  ///< stages with the same name are added
         Details::Part part;
         std::uint32_t field;
-        bool only_reads;  ///< in a write, it overlaps with other stages
+        bool only_reads;  ///< counted only for reads, because it overlaps other stages in a write
     };
     static constexpr std::array<StoreStage, 13> kStages{{
         {"grpc_ns", Details::time, 7, false},
@@ -155,8 +155,8 @@ class TimeSums {
     struct Requests {
         std::uint64_t count = 0;
         std::uint64_t ns = 0;
-        std::uint64_t detailed = 0;     ///< answers whose details are in the sums below
-        std::uint64_t detailed_ns = 0;  ///< their part of `ns`
+        std::uint64_t detailed = 0;     ///< sampled responses whose details are in the sums below
+        std::uint64_t detailed_ns = 0;  ///< total latency of the sampled responses
         std::uint64_t store_ns = 0;
         std::array<std::uint64_t, kStages.size()> stages{};
     };

@@ -13,11 +13,11 @@
 
 namespace ycsbpy::engine {
 
-/// `Owner` is `Timestamps`; the stream calls its `received`.
+/// A TSO stream to PD. It passes responses to `received` of its `Owner`, which is `Timestamps`.
 template <class Owner>
 class TimestampStream final : public ServerStream {
   public:
-    /// `id` is only returned by `store_id`.
+    /// Create the stream without connecting. `id` stands in for a store id in the connection pool.
     TimestampStream(Owner& owner, std::uint64_t id, const std::string& address, const loop::TlsContext* tls)
         : ServerStream(address, tls, "/pdpb.PD/Tso"), _owner(owner), _id(id) {}
 

@@ -24,7 +24,7 @@
 
 namespace ycsbpy::engine {
 
-/// `Owner` is `Worker`; its `timestamp_arrived` is called for each client.
+/// Fetches timestamps from PD in batches. Calls `timestamp_arrived` of its `Owner`, the `Worker`, for each client.
 template <class Owner>
 class Timestamps {
   public:
@@ -37,7 +37,7 @@ class Timestamps {
           _links(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstId),
           _chance(SplitMix64{kGolden, kGolden}) {}
 
-    /// The client waits for a timestamp while it has this `turn`.
+    /// Queue a client's request for a timestamp. The result is ignored if the client's `turn` has changed by then.
     void want(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
 
     /// Connect to PD before the first timestamp is needed.
@@ -85,7 +85,7 @@ class Timestamps {
         });
     }
 
-    /// Why PD has not answered so far; empty if there was no problem.
+    /// The error of the last failed request to PD; empty after a success.
     [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
 
     void close() { _links.close(); }
@@ -111,10 +111,10 @@ class Timestamps {
     }
 
   private:
-    static constexpr std::uint64_t kPd = 0;  ///< instead of the id of a store
+    static constexpr std::uint64_t kPd = 0;  ///< placeholder for a store id in the connection pool
     static constexpr std::size_t kMost = 10'000;
-    static constexpr std::int64_t kLateNs = 1'000'000'000;      ///< before PD's leader is looked up again
-    static constexpr std::int64_t kPatienceNs = 3'000'000'000;  ///< before the request is repeated
+    static constexpr std::int64_t kLateNs = 1'000'000'000;      ///< wait before PD's leader is looked up again
+    static constexpr std::int64_t kPatienceNs = 3'000'000'000;  ///< wait before the request is retried
 
     struct Waiting {
         std::uint32_t client;
@@ -161,8 +161,8 @@ class Timestamps {
     Connections<Timestamps, TimestampStream<Timestamps>> _links;
     SplitMix64 _chance;
     std::vector<Waiting> _waiting;
-    std::vector<Waiting> _asked;   ///< those that the request in flight serves
-    std::vector<Waiting> _served;  ///< empty between calls; keeps its memory
+    std::vector<Waiting> _asked;   ///< the clients that the request in flight serves
+    std::vector<Waiting> _served;  ///< scratch space, kept to avoid allocations
     std::int64_t _asked_ns = 0;
     std::int64_t _next_try_ns = 0;
     std::uint64_t _last = 0;

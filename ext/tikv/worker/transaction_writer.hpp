@@ -21,26 +21,26 @@
 
 namespace ycsbpy::engine {
 
-/// The state of one client's transaction. For parts of a batch, it is that of the client that the batch belongs to.
+/// The state of one client's transaction. All parts of a batch share it.
 struct Transaction {
     std::uint64_t start_ts = 0;
     std::uint64_t commit_ts = 0;
-    std::uint64_t for_update_ts = 0;  ///< of the latest pessimistic lock; 0: there is none
+    std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock; 0: there is none
     std::uint64_t latest_ts = 0;      ///< taken before the prewrite, with `txn.timestamps=2`
-    std::uint64_t renewal_ms = 0;     ///< not 0: the helper only gives the primary's lock this time to live
+    std::uint64_t renewal_ms = 0;     ///< if not 0, only send a heartbeat with this TTL for the primary lock
     std::string seen_locks;           ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
     std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key
-    std::size_t primary = 0;          ///< place of the primary in `rows`
+    std::size_t primary = 0;          ///< index of the primary key in `rows`
     std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
     std::vector<std::string> keys;    ///< the keys to commit, or to roll back
-    std::vector<std::string> others;  ///< keys for other requests, to commit after `keys`, which have the primary
-    std::uint32_t repeats = 0;        ///< how often the whole transaction was repeated
+    std::vector<std::string> others;  ///< secondary keys to commit after `keys`, which include the primary
+    std::uint32_t repeats = 0;        ///< retries of the whole transaction
     bool has_locks = false;           ///< a prewrite has succeeded
-    bool is_plain = false;            ///< a store has refused one-phase commit and async commit
+    bool is_plain = false;            ///< a store has rejected one-phase commit and async commit
     bool may_commit_itself = false;   ///< a prewrite was sent that can commit without another request
-    bool is_committed = false;        ///< by one-phase commit
-    bool may_be_committed = false;    ///< by a prewrite whose answer was lost, although a later one needs a commit
-    bool is_settling = false;         ///< the control plane finds out whether it was committed
+    bool is_committed = false;        ///< committed by one-phase commit
+    bool may_be_committed = false;    ///< a prewrite whose response was lost may have committed it
+    bool is_settling = false;         ///< the control plane is resolving whether it was committed
     bool is_helper = false;           ///< commits or rolls back keys in the background
 };
 
@@ -48,7 +48,7 @@ class TransactionWriter {
   public:
     TransactionWriter(const Plan& plan, const CommandWriter& rows) : _plan(plan), _rows(rows) {}
 
-    /// Write a read or a prewrite of a client without batches.
+    /// Encode the read, scan or prewrite of an operation that is not a batch.
     void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {
         namespace commands = kvproto::commands;
         const std::string_view context = with_locks(region.context(), txn);
@@ -126,10 +126,12 @@ class TransactionWriter {
     }
 
   private:
-    static constexpr std::uint64_t kLockMs = 3000;  ///< others may remove a lock after this time
+    static constexpr std::uint64_t kLockMs = 3000;  ///< lock TTL, after which other transactions may remove the lock
     static constexpr std::uint64_t kLongLockMs = 20'000;
-    static constexpr std::uint64_t kCommitMs = 2000;  ///< how far a store may put the time of an async commit ahead
-    static constexpr std::size_t kAsyncKeys = 256;    ///< the primary's lock lists all keys
+    /// how far in the future a store may set an async commit timestamp
+    static constexpr std::uint64_t kCommitMs = 2000;
+    /// maximum keys for async commit, whose primary lock lists them all
+    static constexpr std::size_t kAsyncKeys = 256;
     static constexpr auto kNoSize = [](std::size_t) { return std::size_t{0}; };
     static constexpr auto kNoValue = [](std::size_t, char* out) { return out; };
 
@@ -154,12 +156,13 @@ class TransactionWriter {
         return value;
     }
 
-    /// `age_ns` is the time since the operation began. `is_all`: the request has all keys of the transaction.
+    /// Build the parameters of a prewrite. `age_ns` is the time since the operation began. `is_all` means that the
+    /// request has all keys of the transaction.
     ///
-    /// Other clients get a second timestamp before the prewrite, as the minimum for the commit. It is not needed here,
-    /// because the start timestamp is requested after the operation has begun. Every transaction that had ended before
-    /// that has a commit timestamp of at most the start timestamp, and this one commits later than its start timestamp.
-    /// Transactions that ended after the operation had begun ran at the same time, so any order is right.
+    /// Other TiKV clients fetch a second timestamp before the prewrite, as the minimum for the commit. It is not needed
+    /// here, because the start timestamp is requested after the operation has begun. Every transaction that had ended
+    /// before that has a commit timestamp of at most the start timestamp, and this one commits later than its start
+    /// timestamp. Transactions that ended after the operation had begun are concurrent, so any order is valid.
     [[nodiscard]] kvproto::Prewrite prewrite_of(Transaction& txn, const kvproto::SplitKey& primary, std::int64_t age_ns,
                                                 std::size_t count, bool is_all, bool is_small) const noexcept {
         const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;
@@ -176,7 +179,7 @@ class TransactionWriter {
         return prewrite;
     }
 
-    /// Stores refuse a transactional scan that goes beyond its Region.
+    /// The end key of a scan request. Stores reject a transactional scan that goes beyond its Region.
     [[nodiscard]] std::string_view end_of_scan(const tikv::CachedRegion& region) const noexcept {
         return region.end().empty() ? _plan.key_end : std::min<std::string_view>(region.end(), _plan.key_end);
     }

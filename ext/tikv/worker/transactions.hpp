@@ -1,18 +1,16 @@
-// How a worker runs an operation, or a batch, as one transaction.
+// Runs an operation, or a batch, as one transaction.
 //
 //     timestamp → reads → prewrite → (timestamp → commit of the primary)
 //
-// A transaction without writes ends after its reads. The last two steps are not needed if the stores agree to a
-// one-phase commit, which needs all keys in one request, or to an async commit. After an async commit, and for the
-// other keys after the primary's, helpers commit the keys while the client continues. A helper is a client of the
-// worker without an operation.
+// A transaction without writes ends after its reads. The last two steps are not needed if the stores accept a one-phase
+// commit, which needs all keys in one request, or an async commit. Background clients, which have no operation, commit
+// the secondary keys (after an async commit, all keys) while the client continues.
 //
 // A transaction from Python takes the same steps in several calls (`served_calls.hpp`), and may lock its keys first
 // (`pessimistic_locks.hpp`).
 //
-// All requests can be repeated: a store answers a repeated prewrite or commit like the first one. A transaction may
-// have been committed although its last answer is an error or was lost. Then the control plane settles it (`settle`),
-// and the result is only unknown if that fails.
+// All requests are idempotent. A transaction may have been committed although its last response is an error or was
+// lost. The control plane then resolves its status (`settle`), and the outcome is unknown only if that fails.
 #pragma once
 
 #include <algorithm>
@@ -34,7 +32,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of `Worker` (CRTP). Its functions are only called if transactions are on, except where noted.
+/// Runs operations as transactions. A CRTP base of `Worker`. Unless noted, its functions require transactions to be on.
 template <class Worker>
 class Transactions {
   protected:
@@ -46,7 +44,7 @@ class Transactions {
         begin_anew(client, index);
     }
 
-    /// Begin a call. The first one of a transaction gets the start timestamp.
+    /// Start a call from Python within its transaction. The transaction's first call fetches the start timestamp.
     void resume_transaction(Client& client, std::uint32_t index, std::int64_t now) {
         CallTransaction& given = client.call->transaction;
         client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
@@ -58,7 +56,7 @@ class Transactions {
         continue_with(client, index, given.start_ts, now);
     }
 
-    /// A client that waits for a timestamp got one.
+    /// Continue a client's transaction with the timestamp that it was waiting for.
     void continue_with(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
         Transaction& txn = of(client);
         client.sent_ns = now;
@@ -87,7 +85,8 @@ class Transactions {
 
     // ---- requests and responses
 
-    /// For `txn.timestamps=2`: if the request is the first prewrite of a fast commit, let it wait for a timestamp.
+    /// Fetch a second timestamp before the first prewrite of a one-phase or async commit (`txn.timestamps=2`). Returns
+    /// whether the request must wait.
     [[nodiscard]] bool takes_latest_timestamp(Client& client, std::uint32_t index) {
         const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
         if (!is_prewrite || of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
@@ -111,8 +110,8 @@ class Transactions {
         }
     }
 
-    /// One request can only commit the keys in one Region, and not too many. The others are committed by helpers,
-    /// after the primary.
+    /// Limit a commit request to the keys that fit in one request to this Region. The remaining keys are committed in
+    /// the background, after the primary.
     void cut_commit(const Client& client, const tikv::CachedRegion& region) {
         if (client.stage != Stage::commit) {
             return;
@@ -128,7 +127,7 @@ class Transactions {
         }
     }
 
-    /// A store has answered without a Region error.
+    /// Process a transactional response that has no Region error.
     void transaction_answered(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
         std::string_view error = answer.error;
         if (!client.writes() && (client.stage == Stage::scan || client.is_part())) {
@@ -156,7 +155,7 @@ class Transactions {
 
     // ---- the end of operations and of the steps of a batch
 
-    /// All parts of a batch have ended their current step. Returns whether the batch goes on with another one.
+    /// Start a batch's next step after all its parts have finished. Returns false if there is no further step.
     [[nodiscard]] bool continue_batch(Client& client, std::uint32_t index) {
         Batch& batch = *client.batch;
         Transaction& txn = *client.transaction;
@@ -180,8 +179,8 @@ class Transactions {
         return true;
     }
 
-    /// Whether the client's operation has really ended. Otherwise, it goes on: its transaction is repeated after a
-    /// write conflict, or it must be found out whether it was committed.
+    /// Try to end the client's transaction. Returns false if it is retried after a write conflict, if its commit status
+    /// must be resolved first, or if it was background work.
     [[nodiscard]] bool is_over(Client& client, std::uint32_t index, Outcome& outcome, std::string_view error,
                                std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
@@ -221,10 +220,10 @@ class Transactions {
         return true;
     }
 
-    /// Create a helper that commits keys at the transaction's `commit_ts`, or rolls them back if it is 0.
+    /// Commit keys in the background at the transaction's `commit_ts`, or roll them back if it is 0.
     void new_helper(const Transaction& txn, std::vector<std::string> keys) {
         if (self()._told_forced) {
-            return;  // the next client that meets the locks removes them
+            return;  // the next client that encounters the locks removes them
         }
         std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
         if (_free_helpers.empty()) {
@@ -272,7 +271,7 @@ class Transactions {
         }
     }
 
-    /// Note why an operation has not ended in time if it waits for a timestamp. May be called without transactions.
+    /// Set the error of an operation that timed out while waiting for a timestamp. May be called without transactions.
     void explain_wait(Client& client) {
         if (client.wait == Wait::timestamp) {
             const std::string& problem = self()._timestamps.problem();
@@ -282,7 +281,7 @@ class Transactions {
     }
 
   private:
-    static constexpr std::uint32_t kShortPauses = 4;  ///< before the control plane is asked about a lock
+    static constexpr std::uint32_t kShortPauses = 4;  ///< backoffs before the control plane resolves a lock
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
     [[nodiscard]] const TransactionOptions& options() noexcept { return self()._plan.transactions; }
@@ -310,7 +309,8 @@ class Transactions {
         self()._timestamps.want(index, ++client.turn);
     }
 
-    /// The rows that the batch will write. If several rows have the same key, the last one has the result of all.
+    /// Select the rows that the batch writes. Of several rows with the same key, only the last is kept, because it
+    /// includes the earlier changes.
     static void choose_rows(const Batch& batch, Transaction& txn) {
         txn.rows.clear();
         for (std::uint32_t i = 0; i < batch.count; ++i) {
@@ -340,7 +340,7 @@ class Transactions {
         }
     }
 
-    /// All keys were prewritten. Returns whether the client must commit the transaction; otherwise, it is committed.
+    /// Start the commit after all keys were prewritten. Returns false if the transaction is already committed.
     [[nodiscard]] bool commit(Client& client, std::uint32_t index) {
         Transaction& txn = *client.transaction;
         if (txn.is_committed) {
@@ -363,8 +363,8 @@ class Transactions {
 
     using KeyPlace = std::vector<std::string>::iterator;
 
-    /// Where the keys end that fit in one commit or rollback. Its log entry has each key several times, and the
-    /// values of up to 255 bytes.
+    /// Find the end of the keys that fit in one commit or rollback. The request's Raft entry contains each key several
+    /// times, and values of up to 255 bytes.
     [[nodiscard]] static KeyPlace end_of_request(KeyPlace first, KeyPlace last) noexcept {
         std::size_t bytes = 0;
         for (std::size_t count = 0; first != last && count < kPartRows && bytes < kPartBytes; ++count) {
@@ -382,7 +382,7 @@ class Transactions {
         txn.others.clear();
     }
 
-    /// End the operation of a transaction that was committed. Only rows that did not exist were not written.
+    /// End the operation of a committed transaction. All rows succeed, except those that were not found.
     void committed(Client& client, std::uint32_t index, std::int64_t now) {
         Outcome outcome = Outcome::ok;
         client.uncertain = false;  // no earlier attempt can change the data any more
@@ -407,7 +407,7 @@ class Transactions {
         return keys;
     }
 
-    /// Remove the locks that a transaction may have left. It was certainly not committed.
+    /// Roll back any locks of a transaction that was certainly not committed.
     void remove_locks(const Client& client) {
         const Transaction& txn = *client.transaction;
         const bool may_have_locks = txn.has_locks || txn.for_update_ts != 0 || client.uncertain ||
@@ -419,7 +419,7 @@ class Transactions {
         }
     }
 
-    // ---- helpers
+    // ---- background clients
 
     void release_helper(Client& client, std::uint32_t index) {
         self()._operations.remove(index);
@@ -485,10 +485,11 @@ class Transactions {
         self()._attempts.add(client.last_error);
     }
 
-    /// Most locks exist only for a few milliseconds, so first try again a few times. Then ask the control plane.
+    /// Handle a key that another transaction has locked. Most locks last only milliseconds, so retry a few times before
+    /// the control plane resolves the lock.
     void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
         note_lock(client);
-        if (of(client).start_ts == kLatest) {  // with a timestamp, later locks cannot hold it up too
+        if (of(client).start_ts == kLatest) {  // with a real timestamp, later locks cannot block the read
             return begin_anew(client, index);
         }
         if (client.attempts <= kShortPauses && client.stage != Stage::lock) {  // else the store has waited
@@ -534,12 +535,12 @@ class Transactions {
             return pause(client, index, short_pause_ns(client), now);
         }
         client.sent_ns = now;
-        client.attempts = kShortPauses;  // if it meets a lock again, that is another one, probably of the same client
+        client.attempts = kShortPauses;  // a further lock would be a new one, probably from the same client
         self().issue(index);
     }
 
-    /// Let the control plane find out whether the transaction was committed. The operation gets as much time for this
-    /// as it had at first, so it stays last in the order of deadlines.
+    /// Have the control plane resolve whether the transaction was committed. The operation gets a fresh timeout, so it
+    /// stays last in the order of deadlines.
     void settle(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                 std::int64_t now) {
         Transaction& txn = *client.transaction;
@@ -570,7 +571,7 @@ class Transactions {
         }
     }
 
-    std::uint64_t _helpers = 0;  ///< number of running helpers
+    std::uint64_t _helpers = 0;  ///< number of running background clients
     std::vector<std::uint32_t> _free_helpers;
 };
 

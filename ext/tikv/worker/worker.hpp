@@ -1,8 +1,8 @@
-// One thread of the engine for TiKV: its connections, its cached Regions, and what an operation does between its begin
-// and its outcome. `ClientLoop` does the rest.
+// One thread of the TiKV engine: its connections, its cached Regions, and the requests of each operation. `ClientLoop`
+// starts and records the operations.
 //
-// Each pass of the loop reads responses and continues their operations, handles messages from the control plane, runs
-// timers, and writes pending requests with about one system call per connection. The loop does not use the Python
+// Each iteration of the loop reads responses and continues their operations, handles messages from the control plane,
+// runs timers, and writes pending requests with about one system call per connection. The loop does not use the Python
 // interpreter.
 #pragma once
 
@@ -42,7 +42,7 @@
 
 namespace ycsbpy::engine {
 
-/// Its `_clients` are followed by the parts of batches, and by those that commit in the background.
+/// One thread of the TiKV engine. `_clients` holds the workload's clients, then batch parts and background clients.
 class Worker final : public ClientLoop<Worker, Client, Shared>,
                      private BatchParts<Worker>,
                      private DataChecks<Worker>,
@@ -107,13 +107,13 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     using SilentStores<Worker>::store_ready;
 
-    /// The client's command was not sent.
+    /// Queue a client's command again, because the connection discarded it unsent.
     void not_sent(std::uint32_t index, std::int64_t now) {
         _clients[index].sent_ns = now;
         issue(index);
     }
 
-    /// The client's unary call has failed, although its connection is not lost.
+    /// Handle a unary call that failed although its connection is still open.
     void not_answered(std::uint32_t index, std::string_view detail, bool is_dead) {
         attempt_failed(_clients[index], index, "call_failed", detail,
                        {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause}, loop::now_ns());
@@ -161,7 +161,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     static constexpr std::uint64_t kInbox = ~std::uint64_t{0};
     static constexpr std::uint64_t kCalls = kInbox - 1;
-    static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< time for the next commit in the background
+    static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< at the end, the wait for the next background commit
 
     // ---- the loop
 
@@ -339,7 +339,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- requests
 
-    /// The client's key with the table's prefix. `room` stores it if necessary.
+    /// The client's key with the table's prefix. It is built in `room` if necessary.
     [[nodiscard, gnu::flatten]] std::string_view whole_key(const Client& client, http2::Buffer& room) const {
         if (client.stage == Stage::scan || _plan.key_prefix.empty()) {
             return client.key;
@@ -349,10 +349,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         key.write(reinterpret_cast<char*>(room.extend(key.size())));
         return http2::as_text(room.view());
     }
-    /// The same, valid until the next call.
+    /// The client's key with the table's prefix, valid until the next call.
     [[nodiscard]] std::string_view whole_key(const Client& client) { return whole_key(client, _whole_key); }
 
-    // ---- answers
+    // ---- responses
 
     /// Whether the client's request may be sent again although an earlier attempt may have been applied.
     [[nodiscard]] bool may_send_twice(const Client& client) const noexcept {
