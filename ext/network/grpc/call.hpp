@@ -167,7 +167,7 @@ class Call {
     }
     Progress refuse(StatusCode code, std::string_view message) { return end(code, Origin::client, message); }
 
-    /// The server has ended the stream. `fields` should contain the grpc-status.
+    /// Finish the call after the server has ended the stream. `fields` should contain the grpc-status.
     Progress finish(http2::Fields fields) {
         bool has_status = false;
         _progress = Progress::finished;

@@ -9,7 +9,7 @@
 
 namespace ycsbpy::grpc {
 
-/// The method that a client calls, as a view of its fields.
+/// The gRPC method of a request: a view of its :path header.
 [[nodiscard]] inline std::string_view called_path(http2::Fields fields) noexcept {
     for (const http2::hpack::Field& field : fields) {
         if (field.name == ":path") {

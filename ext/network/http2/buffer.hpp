@@ -63,7 +63,7 @@ class Buffer {
     }
 
   private:
-    /// Not part of `reserve`, so that the compiler inlines only the usual case.
+    /// Reallocate the buffer. Separate from `reserve`, so that the compiler inlines only the common case.
     [[gnu::noinline]] void grow(std::size_t capacity) {
         const std::size_t grown = std::max({capacity, _capacity * 2, std::size_t{256}});
         auto bytes = std::make_unique_for_overwrite<std::byte[]>(grown);

@@ -219,7 +219,7 @@ class Connection : public ConnectionCore {
         _delivering = false;
     }
 
-    /// Count a frame that is cheap for the peer. Fails the connection if there are too many (see `FloodGuard`).
+    /// Charge one frame to the flood limit (`FloodGuard`), and fail the connection if the limit is exceeded.
     [[nodiscard]] bool spend() {
         return _flood.spend(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }

@@ -72,7 +72,7 @@ class Sender {
         link(slot);
     }
 
-    /// The window of a stream has grown: let it send again.
+    /// Let a stream send again after its flow control window has grown.
     void wake(std::uint32_t slot) noexcept {
         if (_streams.at(slot).first_slice != kNone) {
             link(slot);

@@ -200,7 +200,7 @@ enum class Part : std::uint8_t {
 
 enum class PartInput : std::uint8_t { informational, head, data, trailers };
 
-/// The part after `input`, or nothing if the message is malformed.
+/// The message's state after `input`, or nothing if the message is malformed.
 [[nodiscard]] constexpr std::optional<Part> next(Part part, PartInput input) noexcept {
     constexpr std::array<std::array<std::optional<Part>, 4>, 3> kTable{{
         // informational, head, data, trailers

@@ -18,7 +18,7 @@ class SendWindow {
     constexpr SendWindow() noexcept = default;
     explicit constexpr SendWindow(std::uint32_t size) noexcept : _size(size) {}
 
-    /// May be negative after the peer has reduced SETTINGS_INITIAL_WINDOW_SIZE.
+    /// The window's size. It may be negative after the peer has reduced SETTINGS_INITIAL_WINDOW_SIZE.
     [[nodiscard]] constexpr std::int64_t size() const noexcept { return _size; }
     [[nodiscard]] constexpr std::uint32_t available() const noexcept {
         return _size > 0 ? static_cast<std::uint32_t>(_size) : 0;
@@ -41,7 +41,7 @@ class SendWindow {
 
 class ReceiveWindow {
   public:
-    /// `size` is the current window, `target` the size at which `pay` keeps it.
+    /// Create a window of `size` bytes, which WINDOW_UPDATE frames keep at `target`.
     constexpr ReceiveWindow(std::uint32_t size, std::uint32_t target) noexcept : _size(size), _target(target) {}
 
     [[nodiscard]] constexpr std::int64_t size() const noexcept { return _size; }

@@ -144,8 +144,8 @@ class Reader {
         const char* end;  ///< null: the varint is invalid
     };
 
-    /// Not part of `varint`, so that the compiler inlines the usual cases. Static, so that the reader can stay in
-    /// registers.
+    /// Read a varint of any length. Separate from `varint`, so that the compiler inlines the common cases. Static, so
+    /// that the reader can stay in registers.
     [[nodiscard, gnu::noinline]] static Varint long_varint(const char* at, const char* end) noexcept {
         std::uint64_t value = 0;
 #pragma GCC unroll 10
