@@ -25,7 +25,7 @@ queues: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
 
 
 def node(inode: int) -> bytes:
-    """The start of an inode's keys. I follows for attributes, D and a name for an entry, C for a chunk."""
+    """Return an inode's key prefix. Suffixes: I for attributes, D and a name for a directory entry, C for a chunk."""
     return b"A" + inode.to_bytes(8, "little")
 
 
@@ -42,7 +42,7 @@ def new_node(draw: Draw) -> bytes:
 
 
 async def temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
-    """The entry and the node of a temporary file near an entry; empty if the directory has none."""
+    """Return the entry key and inode prefix of a temporary file near ``near``; empty if the directory has none."""
     found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
     return found[0] if found else (b"", b"")
 
@@ -97,7 +97,7 @@ async def create(db: Db, draw: Draw, directories: int) -> None:
 
     async def change(db: Db) -> None:
         found = await db.get_many([parent + b"I", entry, file + b"I"])
-        if entry not in found and file + b"I" not in found:  # a run with the same seed draws them again
+        if entry not in found and file + b"I" not in found:  # a run with the same seed repeats these keys
             await db.put_many({entry: file, file + b"I": attributes(FILE)})
             await touch(db, parent, found)
 

@@ -19,7 +19,7 @@ TEXT = 178
 
 
 def shuffled_bytes(valueseed: int | None) -> bytes | None:
-    """Map bytes to others in each run, even with the same seed. MySQL and MongoDB skip a write that changes nothing."""
+    """Return a random byte mapping that differs between runs. MySQL and MongoDB skip a write that changes nothing."""
     return None if valueseed == 0 else bytes(random.Random(valueseed).sample(range(256), 256))  # noqa: S311
 
 
@@ -31,7 +31,7 @@ def index_key(key: bytes, row: bytes) -> bytes:
 
 
 async def write(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
-    """Write a row, and keep the index in step."""
+    """Write a row and update its index entry."""
     if old is not None:
         await db.delete(index_key(key, old))
     await db.put_many({key: new, index_key(key, new): b"0"})
@@ -62,7 +62,7 @@ async def select_by_k(db: Db, draw: Draw, recordcount: int) -> None:
 
 @indexed.operation(weight=20, transaction="pessimistic")
 async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: bytes | None) -> None:
-    """Increase one k, change one text, and replace one row. The order is random, so deadlocks are possible."""
+    """Increment one row's k, update another's text, and replace a third. The random lock order can deadlock."""
     first, second, third = (ROW % draw.zipfian(recordcount, skew) for _ in range(3))
     row = await locked(db, first)
     await write(db, first, row, K.pack(K.unpack_from(row)[0] + 1) + row[K.size :])

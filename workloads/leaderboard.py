@@ -58,7 +58,7 @@ async def top_ten(db: Db, draw: Draw, recordcount: int) -> None:
 
 @leaderboard.check
 async def rankings_match_profiles(db: Db, recordcount: int) -> str:
-    """Each league is read at one moment, so this holds during a run too."""
+    """Check each player's points against the ranking. A league is read atomically, so this works during a run too."""
     for first in range(0, recordcount, LEAGUE):
         players = range(first, min(first + LEAGUE, recordcount))
         reads = [("ZRANGE", ranking_of(first), 0, -1, "WITHSCORES")]

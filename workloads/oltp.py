@@ -57,7 +57,7 @@ oltp.parameter("rand_zipfian_exp", 0.8, "zipfian: the exponent.", minimum=0, max
 
 @dataclass
 class Keys:
-    """Draws the values of id and k with one of sysbench's distributions."""
+    """Generates values for the columns id and k with one of sysbench's distributions."""
 
     recordcount: int
     rand_type: str
@@ -72,13 +72,13 @@ class Keys:
             raise UsageError(f"recordcount: must be from 1 to {MOST_ROWS:,}, because the ids have 32 bits")
         skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
         self.below: Callable[[Draw, int], int] = skewed.get(self.rand_type, Draw.uniform)
-        """The function that draws a number from 0 to below a count."""
+        """The sampler: returns a random number in ``range(count)``."""
 
     def one(self, draw: Draw) -> int:
         return 1 + self.below(draw, self.recordcount)
 
     def of_client(self, draw: Draw, client: int, clients: int) -> int:
-        """A key from the client's own share of the table."""
+        """Return a random key from this client's slice of the table."""
         first, last = self.recordcount * client // clients, self.recordcount * (client + 1) // clients
         return first + self.below(draw, last - first + 1)
 
@@ -86,7 +86,7 @@ class Keys:
         return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
 
     def special(self, draw: Draw, count: int) -> int:
-        """Most draws hit a narrow band in the middle. As in sysbench, they leave out the band's lower part."""
+        """Sample sysbench's "special" distribution: most keys fall in the upper part of a narrow central band."""
         place, last = draw.random(), count - 1
         if place < 1 - self.rand_spec_res / 100:
             return self.gaussian(draw, last)
@@ -106,7 +106,7 @@ TO_DIGITS = (b"0123456789" * 26)[:256]
 
 
 def shuffled_digits(valueseed: int | None) -> bytes:
-    """Map bytes to other digits in each run, even with the same seed. MySQL skips an update that changes nothing."""
+    """Return a byte-to-digit mapping that differs between runs. MySQL skips an update that changes nothing."""
     return TO_DIGITS if valueseed == 0 else bytes(random.Random(valueseed).sample(TO_DIGITS, 256))  # noqa: S311
 
 
@@ -114,7 +114,7 @@ oltp.derive("to_digits", shuffled_digits)
 
 
 def new_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
-    """The columns k, c and pad of a new row."""
+    """Generate the columns k, c and pad of a new row."""
     k, digits = 1 + keys.below(draw, keys.recordcount), draw.bytes(179).translate(TO_DIGITS).decode()
     return k, digits[:119], digits[120:]
 
@@ -139,7 +139,7 @@ COLUMNS = "k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NULL"
 
 @oltp.schema
 async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc: bool, index_first: bool) -> None:
-    """The server's own ids begin after those of the load. Only MySQL and TiDB execute what is in /*! … */."""
+    """Create the tables. Auto-increment ids start after the loaded rows. Only MySQL and TiDB execute /*! … */."""
     next_id = recordcount + 1
     definition = f"(id int PRIMARY KEY, {COLUMNS})"
     if auto_inc:
@@ -155,7 +155,7 @@ async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc:
 
 @oltp.load(count=lambda recordcount, tables: recordcount * tables)
 async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: int, load_keys: Keys) -> None:
-    """The tables take turns, so that concurrent clients write to different tables."""
+    """Insert one row. Tables are filled round-robin, so that concurrent clients write to different tables."""
     number, round_size = draw.number, turn * len(names)
     earlier_rows, index = number // round_size * turn, number % round_size
     if earlier_rows + turn > recordcount:  # the last round is shorter
@@ -174,13 +174,13 @@ async def add_indexes(db: Db, table: str) -> None:
 
 @oltp.before_run
 async def dialect(db: Db) -> str:
-    """The versions of MySQL, MariaDB and TiDB begin with a number, and that of PostgreSQL with its name."""
+    """Detect the SQL dialect. The version string starts with a digit on MySQL, MariaDB and TiDB."""
     [(version,)] = await db.sql("SELECT version()")
     return "mysql" if version[0].isdigit() else "postgres"
 
 
 async def count_tables(db: Db, names: list[str]) -> int:
-    """Count the first of these tables that exist."""
+    """Count the tables in ``names`` that exist, stopping at the first missing one."""
     schema = "DATABASE()" if await dialect(db) == "mysql" else "ANY (current_schemas(false))"
     rows = await db.sql(f"SELECT LOWER(table_name) FROM information_schema.tables WHERE table_schema = {schema}")
     existing = {name for (name,) in rows}
@@ -197,7 +197,7 @@ async def find_size(
     test: str,
     is_external: bool,
 ) -> dict[str, int]:
-    """The size is the lowest of the tables' last ids. sysbench's ids may have gaps, so it is no row count."""
+    """Detect the number and size of existing tables. The size is the lowest MAX(id), as ids may have gaps."""
     if "tables" not in given:
         tables = max(1, await count_tables(db, table_names(MAX_TABLES, table_prefix, prepared_by)))
     names, last_ids = table_names(tables, table_prefix, prepared_by), list[int]()
@@ -238,7 +238,7 @@ MISSING = "missing rows"
 
 @dataclass
 class Reads:
-    """The queries of a transaction. Each kind of query draws a table of its own."""
+    """The queries of a transaction. Each kind of query picks its own random table."""
 
     names: list[str]
     keys: Keys
@@ -415,7 +415,7 @@ oltp.parameter("check_row_count", default=True, meaning="Whether the check expec
 async def rows_and_index_are_whole(
     db: Db, names: list[str], recordcount: int, test: str, *, is_external: bool, check_row_count: bool
 ) -> str:
-    """sysbench lets the server choose the ids, which may leave gaps, so all rows of its tables count."""
+    """Check the row counts and the index on k. If sysbench loaded the tables, ids may have gaps, so all ids count."""
     found, expects_all = 0, check_row_count and test != "delete"
     for table in names:
         [(by_key, by_index)] = await db.sql(
@@ -439,7 +439,7 @@ async def rows_and_index_are_whole(
 
 
 def validate(command: str, test: str, reads: Reads, writes: Writes, rand_type: str, load_rand_type: str) -> list[str]:
-    """Refuse a test without statements, and warn of a distribution that a load does not use."""
+    """Reject a test that would send no statements, and warn if rand_type is set for a load, which ignores it."""
     if command == "load":
         if rand_type in ("uniform", load_rand_type):
             return []

@@ -30,7 +30,7 @@ TELLERS_OF_BRANCH = 10
 
 @tpcb.schema
 async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
-    """MySQL and TiDB store rows in the primary key, so they need it from the start. Only they execute /*! … */."""
+    """Create the tables. MySQL and TiDB cluster rows by primary key, so /*! … */ gives them the key from the start."""
     key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
     await db.sql(f"""
         CREATE TABLE {prefix}branches (bid int PRIMARY KEY, bbalance int, filler char(88));
@@ -46,7 +46,7 @@ INSERT_ACCOUNT = f"INSERT INTO {OWN}accounts (aid, bid, abalance, filler) VALUES
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
-    """A branch is opened with its first account, because --shard cannot divide a load with several steps."""
+    """Insert an account, and a branch with its first account. This is one step, as --shard cannot split several."""
     number = draw.number
     branch = number // ACCOUNTS_OF_BRANCH + 1
     if number % ACCOUNTS_OF_BRANCH == 0:
@@ -89,7 +89,7 @@ async def select_only(db: Db, draw: Draw, prefix: str, recordcount: int) -> None
 
 @tpcb.check
 async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str) -> str:
-    """One statement sees one moment, so this holds during a run too."""
+    """Check that all balances add up. One statement reads one snapshot, so this works during a run too."""
     [(accounts, payments, paid, in_accounts, at_tellers, in_branches)] = await db.sql(
         f"""SELECT (SELECT COUNT(*) FROM {prefix}accounts WHERE aid <= $1), (SELECT COUNT(*) FROM {prefix}history),
             (SELECT COALESCE(SUM(delta), 0) FROM {prefix}history), (SELECT SUM(abalance) FROM {prefix}accounts),

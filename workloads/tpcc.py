@@ -81,7 +81,7 @@ FIRST_PAYMENT = 10
 
 
 def skewed(draw: Draw, mask: int, shift: int, count: int) -> int:
-    """A number from 1 to count, of which some are far more popular than others. The definition calls it NURand."""
+    """Return a non-uniform random number from 1 to count (TPC-C's NURand)."""
     return ((draw.between(0, mask) | draw.uniform(count)) + shift) % count + 1
 
 
@@ -90,7 +90,7 @@ def text(draw: Draw, shortest: int, longest: int) -> str:
 
 
 def description(draw: Draw) -> str:
-    """The description of an item or its stock. A tenth of them mention an original brand."""
+    """Generate i_data or s_data: random text that contains "ORIGINAL" in 10% of the rows."""
     words = text(draw, 26, 50)
     if draw.chance(0.1):
         place = draw.between(0, len(words) - 8)
@@ -108,7 +108,7 @@ def rate(draw: Draw, most_percent: int) -> Decimal:
 
 @cache
 def insert_text(prefix: str, table: str, rows: int) -> str:
-    """The statement names its columns, because go-tpc's tables have them in another order."""
+    """Build a multi-row INSERT. It lists the columns, because go-tpc's tables have them in another order."""
     columns = re.findall(r"(?:^|,)\s*(\w+) [a-z]", TABLES[table])
     marks = [[f"${row * len(columns) + column + 1}" for column in range(len(columns))] for row in range(rows)]
     values = ", ".join(f"({', '.join(row)})" for row in marks)
@@ -125,13 +125,13 @@ LOAD = {table: insert_text(PREFIXES["ycsbpy"], table, rows=1) for table in TABLE
 
 
 def place_in_district(number: int, customers: int) -> tuple[int, int, int]:
-    """The warehouse, the district and the id of the customer or the order with this number in the load."""
+    """Map a load's record number to the key (warehouse, district, id) of a customer or an order."""
     earlier_districts, place = divmod(number, customers)
     return earlier_districts // DISTRICTS + 1, earlier_districts % DISTRICTS + 1, place + 1
 
 
 def delivered_orders(customers: int) -> int:
-    """How many orders of a district are delivered at the start. A district has one order for each customer."""
+    """Return how many of a district's orders are loaded as delivered. There is one order per customer."""
     return customers * 7 // 10
 
 
@@ -213,7 +213,7 @@ class Line(NamedTuple):
 
 
 def choose_warehouse(db: Db, draw: Draw, warehouses: int, clients: int, random_warehouse: bool) -> int:
-    """The warehouse of a transaction. A client keeps its home warehouse, or has several if there are few clients."""
+    """Choose a transaction's warehouse. A client has one home warehouse, or several if there are few clients."""
     if random_warehouse:
         return draw.between(1, warehouses)
     return draw.choice(range(db.client % warehouses, warehouses, clients)) + 1
@@ -226,7 +226,7 @@ def sometimes_remote(draw: Draw, probability: float, home: int, warehouses: int)
 
 
 async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, district: int, customers: int) -> int:
-    """Most customers give their last name, and the middle one of that name is taken. The others give their id."""
+    """Choose a customer: 60% by last name, taking the middle match, and 40% by id."""
     if not draw.chance(0.6):
         return skewed(draw, 1023, 259, customers)
     name = LAST_NAMES[skewed(draw, 255, 223, min(customers, len(LAST_NAMES))) - 1]
@@ -238,7 +238,7 @@ async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, distric
 
 
 async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[Line]) -> list[str]:
-    """Lock and reduce the stock for the lines of an order. Returns the district's information for each line."""
+    """Lock and reduce the stock for the lines of an order. Return the s_dist value for each line."""
     rows = await db.sql(
         f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(DISTRICT_INFOS)} FROM {prefix}stock
             WHERE (s_w_id, s_i_id) IN ($1) FOR UPDATE""",
@@ -278,7 +278,7 @@ async def new_order(
         Line(sometimes_remote(draw, 0.01, warehouse, warehouses), skewed(draw, 8191, 7911, items), draw.between(1, 10))
         for _ in range(draw.between(5, 15))
     )
-    if draw.chance(0.01):  # a typing error
+    if draw.chance(0.01):  # an invalid item, which causes a rollback
         lines[-1] = lines[-1]._replace(item=items + 1)
 
     await db.sql(
@@ -477,7 +477,7 @@ WAREHOUSE_COLUMNS = {
 
 
 async def count_rows(db: Db, prefix: str, rows: str, condition: str, warehouse: int, *values: int) -> int:
-    """Count the rows of a table or a join in one warehouse, so that no statement grows with the warehouses."""
+    """Count the matching rows of a table or join in one warehouse, which keeps each statement's cost bounded."""
     query = f"SELECT COUNT(*) FROM {rows} WHERE {WAREHOUSE_COLUMNS[rows.partition(' ')[0]]} = $1 AND {condition}"
     [(count,)] = await db.sql(query.replace("@", prefix), warehouse, *values)
     return int(count)
@@ -496,7 +496,7 @@ async def tables_are_whole(db: Db, prefix: str, warehouses: int, items: int, cus
 
 @tpcc.check
 async def data_are_consistent(db: Db, prefix: str, warehouses: int, customers: int) -> str:
-    """Each condition is one statement per warehouse, which sees one moment, so this holds during a run too."""
+    """Check TPC-C's consistency conditions. Each is one statement per warehouse, so this works during a run too."""
     wrong = dict.fromkeys(CONDITIONS, 0)
     for warehouse in range(1, warehouses + 1):
         for number, (rows, condition) in CONDITIONS.items():
@@ -526,7 +526,7 @@ async def find_size(
 
 
 def key_ranges(prefix: str, warehouses: int, items: int, customers: int) -> dict[str, list[int]]:
-    """The history has no primary key, so it cannot be split in advance."""
+    """Return the highest primary key values of each table, for pre-splitting. The history has no primary key."""
     of_districts = [warehouses, DISTRICTS, customers]
     ranges = {"warehouse": [warehouses], "district": [warehouses, DISTRICTS], "item": [items]}
     ranges |= {"stock": [warehouses, items], "customer": of_districts, "orders": of_districts}
