@@ -1,7 +1,6 @@
-"""YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB: generate, drive, measure, verify.
+"""Generate, run, measure and verify YCSB workloads on TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB.
 
-The names below are the library. They are imported when they are first used, so that ``ycsbpy --help`` does not wait for
-event loops and clients.
+The public names are imported lazily, so that ``ycsbpy --help`` does not have to load event loops and client libraries.
 """
 
 from __future__ import annotations

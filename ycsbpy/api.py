@@ -312,7 +312,7 @@ def table(summary: Summary) -> str:
 
 @dataclass(frozen=True, slots=True)
 class _Call:
-    """The arguments that the functions have in common."""
+    """Turns the arguments that all API functions share into a job, and runs it."""
 
     files: Files
     database: str
@@ -393,8 +393,10 @@ class _Call:
 
 
 def _perform(job: Job, how: Perform) -> Document:
-    """Do a job and wait until it ends. In a notebook, where an event loop is running already, use another thread.
-    Ctrl-C stops the job; the results until then are returned."""
+    """Run a job and block until it ends. Ctrl-C stops the job, and the results so far are returned.
+
+    If an event loop is already running, as in a notebook, the job runs on another thread.
+    """
     if not _has_event_loop():
         return perform(job, how=how)
     _check_loop(job.driver, f"write await ycsbpy.{job.command}_async(...)")
@@ -423,7 +425,7 @@ def _concluded(job: Job, document: Document) -> Document:
 
 
 def _summary(document: Document) -> Summary:
-    """Return the last phase of a document with all its problems and warnings."""
+    """Return the summary of the report's last phase, with all of the report's problems and warnings."""
     if not document.phases:
         raise Interrupted("interrupted before the first operation")
     problems = list(document.headlines)

@@ -26,8 +26,8 @@ __all__ = ["NS_PER_SECOND", "Clock", "SystemClock"]
 
 NS_PER_SECOND = 1_000_000_000
 _LEAST_GAP_NS = 150_000
-"""The timer fires no more often. A wake-up costs as much CPU as several operations, so with one for each, a thread
-would have no time left at a fraction of the rate that it can reach."""
+"""The minimum time between two timer wake-ups. A wake-up costs as much CPU as several operations, so one wake-up per
+operation would saturate a thread at a fraction of its possible rate."""
 
 
 class Clock(ABC):
@@ -35,11 +35,11 @@ class Clock(ABC):
 
     @abstractmethod
     def now_ns(self) -> int:
-        """Monotonic time. Only differences are meaningful."""
+        """Return the monotonic time. Only differences are meaningful."""
 
     @abstractmethod
     def wall_ns(self) -> int:
-        """Nanoseconds since the Unix epoch."""
+        """Return the nanoseconds since the Unix epoch."""
 
     @abstractmethod
     async def sleep_until_ns(self, deadline_ns: int) -> None:
@@ -47,7 +47,7 @@ class Clock(ABC):
 
 
 class SystemClock(Clock):
-    """The machine's clocks."""
+    """The real clock of the operating system."""
 
     def __init__(self) -> None:
         self._alarm: _LoopAlarm | None = None

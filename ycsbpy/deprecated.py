@@ -1,7 +1,7 @@
-"""The old names of released versions. They keep working, with a ``DeprecationWarning``.
+"""Keeps the deprecated names of earlier releases working, with a ``DeprecationWarning``.
 
-All are in the tables below, and ``CHANGELOG.md`` lists them. A module that has old names ends with
-``keep_old_names(__name__)``. Type checkers do not see them, so that new code does not use them.
+The tables below and ``CHANGELOG.md`` list them. A module that has deprecated names ends with
+``keep_old_names(__name__)``. Type checkers do not see these names, so new code does not use them.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ _PARAMETERS = {
     "balance": {"picture": "snapshot"},
     "replication": {"picture": "snapshot"},
 }
-"""The first parameters that some of ``_NAMES`` had, in their order, with today's names."""
+"""For deprecated callables whose signature has changed: the old leading parameters in order, with their new names."""
 _KEYWORDS = {
     "ycsbpy.cluster.playground": {"Playground.__init__": ("say", "notify"), "Playground.attach": ("say", "notify")},
     "ycsbpy.commands.walk": {"walk": ("say", "notify")},
@@ -88,7 +88,7 @@ OLD_DRIVERS = {"tikv-python": "python"}
 
 
 class OldModules:
-    """Finds and loads modules by their old paths, for ``sys.meta_path``."""
+    """An import hook for ``sys.meta_path`` that loads moved modules by their deprecated paths."""
 
     def find_spec(self, name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
         if name == _TIKV_PACKAGE:  # an empty package, so that its old modules can be imported
@@ -106,7 +106,7 @@ class OldModules:
 
 
 def keep_old_names(path: str) -> None:
-    """Add the old names, members and keywords to a module."""
+    """Install the deprecated aliases of a module's names, class members and keyword arguments."""
     module = sys.modules[path]
     for place, (old, new) in _KEYWORDS.get(path, {}).items():
         owner, name = _owner(module, place)
@@ -121,13 +121,13 @@ def keep_old_names(path: str) -> None:
 
 
 def keep_old_flag(command: click.Command, option: Any) -> bool:
-    """If the command once had this flag, which it no longer offers, hide it and return True."""
+    """Return whether the option is deprecated for this command. If so, hide it and make it warn when used."""
     if option.name not in _FLAGS.get(command.name or "", ()):
         return False
 
     def used(context: click.Context, _option: object, value: object) -> object:
         if getattr(context.get_parameter_source(option.name), "name", "") != "COMMANDLINE":
-            return None  # a variable is meant for the commands that still offer the flag
+            return None  # an environment variable is meant for the commands that still offer the flag
         warnings.warn(f"{option.opts[-1]} of {context.command_path} is deprecated", DeprecationWarning, stacklevel=1)
         return value
 
@@ -136,14 +136,14 @@ def keep_old_flag(command: click.Command, option: Any) -> bool:
 
 
 def current_driver(name: str) -> str:
-    """Today's name of a driver."""
+    """Return the current name of a driver, with a warning if ``name`` is deprecated."""
     if name in OLD_DRIVERS:
         _warn(f"the driver {name}", OLD_DRIVERS[name])
     return OLD_DRIVERS.get(name, name)
 
 
 def _warn(old: str, new: str) -> None:
-    """Warn at the line of the user's program, because Python shows the warning only then."""
+    """Emit a ``DeprecationWarning`` attributed to the user's code, because Python would otherwise hide it."""
     frame, level = sys._getframe(), 1  # noqa: SLF001
     while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "ycsbpy":
         frame, level = frame.f_back, level + 1
@@ -156,7 +156,7 @@ def _owner(module: ModuleType, place: str) -> tuple[Any, str]:
 
 
 class _Listed(str):
-    """An old name in ``__all__``. ``import *`` asks for this very object, and gets no warning."""
+    """A deprecated name as listed in ``__all__``. ``import *`` passes this very object, and so triggers no warning."""
 
     __slots__ = ()
 
@@ -194,7 +194,7 @@ class _OldMember:
 
 
 def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[..., Any]:
-    """Let a function accept an argument by its old name too."""
+    """Wrap a function so that it also accepts a keyword argument by its deprecated name."""
     import inspect
 
     @wraps(function)
@@ -213,7 +213,7 @@ def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[
 
 
 def _with_parameters(value: Any, first: dict[str, str]) -> Any:
-    """A function or class that is called with its old parameters. The objects of the class are today's."""
+    """Wrap a function or class so that it accepts its old signature. A wrapped class creates ordinary instances."""
     import inspect
 
     now = inspect.signature(value).parameters

@@ -44,7 +44,7 @@ __all__ = [
 
 
 class YcsbpyError(Exception):
-    """Base of all errors below; ``str(error)`` is the one line that a user sees."""
+    """The base class of all ycsbpy errors. ``str(error)`` is the one-line message for the user."""
 
     exit_code: int = 1
 
@@ -99,7 +99,7 @@ class ClusterError(YcsbpyError):
 
 
 class NoClusterError(ClusterError):
-    """The user names no cluster, and none runs on this machine."""
+    """No cluster address was given, and no cluster is running on this machine."""
 
 
 class ObjectiveMissed(YcsbpyError):  # noqa: N818  the run itself worked
@@ -115,7 +115,7 @@ class Interrupted(YcsbpyError):  # noqa: N818  not an error
 
 
 def of_exit_code(code: object, text: str, default: type[YcsbpyError] = ClusterError) -> YcsbpyError:
-    """Recreate an error that another process reported by its exit code and message; ``default`` for other codes."""
+    """Recreate an error from another process's exit code and message. Unknown codes give a ``default`` error."""
     kinds = (UsageError, DataIntegrityError, ClusterError, Interrupted)
     return next((kind for kind in kinds if kind.exit_code == code), default)(text)
 

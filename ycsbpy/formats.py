@@ -1,4 +1,4 @@
-"""The versions of what ycsbpy stores. ``docs/formats.md`` lists all formats."""
+"""Version checks for the data that ycsbpy stores. ``docs/formats.md`` lists all formats."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ __all__ = ["Format"]
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """A kind of stored data, and its newest version. ``key`` is the member of a JSON object that has the version.
+    """A stored JSON format and its newest version. ``key`` is the JSON key that holds the version.
 
-    Raise the version only if an older reader would misunderstand the data. Readers ignore members that they do not
-    know.
+    Increase the version only if an older reader would misinterpret the data. Readers ignore unknown keys.
     """
 
     name: str
@@ -28,12 +27,14 @@ class Format:
 
     @property
     def marker(self) -> dict[str, int]:
-        """What a writer adds to its object."""
+        """The version field that a writer adds to its JSON object."""
         return {self.key: self.version}
 
     def version_of(self, data: Mapping[str, object], where: str) -> int:
-        """Return the version of the data from the place ``where``; without a marker it is 1. Raises
-        ``NotSupportedError`` for a newer version, and ``UsageError`` if the marker is no version."""
+        """Return the format version of ``data``, which is 1 if the field is absent. ``where`` prefixes error messages.
+
+        Raises ``NotSupportedError`` for a newer version, and ``UsageError`` for an invalid one.
+        """
         version = data.get(self.key, 1)
         if isinstance(version, float) and version.is_integer():
             version = int(version)

@@ -1,7 +1,7 @@
-"""The vocabulary that all layers share: operations, their outcomes, and the phases of a command.
+"""The types that all layers share: operations, their outcomes, and the phases of a job.
 
-An operation's *kind* is YCSB's; its *outcome* is one of four. A write whose answer was lost is ``UNKNOWN``: the
-database may have applied it or not, so it counts neither as a success nor as a failure.
+A write whose response was lost has the outcome ``UNKNOWN``. The database may or may not have applied it, so it counts
+as neither a success nor a failure.
 """
 
 from __future__ import annotations
@@ -18,12 +18,15 @@ Row = Mapping[str, bytes]
 """A record: field name → value, in field order."""
 
 TOTAL = "TOTAL"
-"""The name of all kinds of operations together."""
+"""The name under which the results of all operation kinds are added up."""
 
 
 class OpKind(enum.IntEnum):
-    """What is asked of the database; the numbers are those of ``ext/common/generators/operation.hpp``, and behind them
-    those of batches: one call for several records, by go-ycsb's names."""
+    """The kind of a YCSB operation.
+
+    The values match ``ext/common/generators/operation.hpp``. The ``BATCH_`` kinds follow them, and use go-ycsb's names
+    for one call on several records.
+    """
 
     READ = 0
     UPDATE = 1
@@ -39,31 +42,31 @@ class OpKind(enum.IntEnum):
 
     @property
     def batch(self) -> OpKind:
-        """What a batch of this is. Raises ``KeyError`` for a scan, of which there is none."""
+        """The batched variant of this kind. Raises ``KeyError`` for a scan, which has none."""
         return OpKind[f"BATCH_{self.name}"]
 
 
 KIND_NAMES = tuple(kind.name for kind in OpKind)
-"""The name of each kind, by its number. The kinds that a workload defines itself have the numbers after these."""
+"""The names of the operation kinds, indexed by value. A workload's custom kinds are numbered after these."""
 READING_KINDS = frozenset({OpKind.READ.name, OpKind.SCAN.name, OpKind.BATCH_READ.name})
-"""The names of the kinds that write nothing."""
+"""The names of the read-only operation kinds."""
 
 
 class Outcome(enum.IntEnum):
-    """How an operation that was started ended. The numbers are those of ``ext/common/recording/recorder.hpp``."""
+    """The outcome of an operation. The values match ``ext/common/recording/recorder.hpp``."""
 
     OK = 0
-    NOT_FOUND = 1  # an answer, not a failure: there is no such record
-    FAILED = 2  # the database certainly did not do it, or a read got no answer
-    UNKNOWN = 3  # a write whose answer was lost: it may have been done
+    NOT_FOUND = 1  # the record does not exist; this is not a failure
+    FAILED = 2  # the database certainly did not apply it, or a read got no response
+    UNKNOWN = 3  # a write whose response was lost, and which may have been applied
 
 
 class Result(NamedTuple):
-    """What a driver answers.
+    """The result of a driver call.
 
-    ``row`` is set for a read that is ``OK``, ``rows`` for a scan that is ``OK``; ``error`` is a short, stable name of
-    what went wrong (``server_is_busy``, ``timeout``, …) when the outcome is ``FAILED`` or ``UNKNOWN``, and ``detail``
-    the message that came with it. ``keys`` are those of ``rows``, where the driver says them; workloads do not ask.
+    A successful read sets ``row``, and a successful scan sets ``rows``. ``keys`` optionally holds the keys of ``rows``;
+    workloads do not use it. If the outcome is ``FAILED`` or ``UNKNOWN``, ``error`` is a short, stable error name
+    (``server_is_busy``, ``timeout``, …), and ``detail`` is the error message.
     """
 
     outcome: Outcome
@@ -75,9 +78,11 @@ class Result(NamedTuple):
 
 
 class Phase(enum.IntEnum):
-    """A load inserts the records, a run is measured, and a warm-up is a run that is not measured. Each phase has its
-    own random numbers (``ext/common/generators/drawing.md`` 1), so a warm-up does not change the operations of the
-    run."""
+    """A phase of a job: the load inserts the records, the run is measured, and the warm-up is an unmeasured run.
+
+    Each phase has its own random numbers (``ext/common/generators/drawing.md`` 1), so a warm-up does not change the
+    operations of the run.
+    """
 
     LOAD = DOMAIN_LOAD
     RUN = DOMAIN_RUN

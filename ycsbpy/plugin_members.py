@@ -1,8 +1,8 @@
-"""Tells a plugin's own attributes from the members of its base class that have the same name.
+"""Distinguishes a plugin's overrides from attributes whose names merely collide with members of its base class.
 
-A plugin that is older than a member may use its name for something else, such as ``self.catalog = "main"``. So a member
-that the first release did not have counts only if it has the form of the base's. Members that are added from now on
-begin with ``_ycsbpy_``, which no plugin uses.
+A plugin written before a member was added may use that name for something else, such as ``self.catalog = "main"``. So a
+member added after the first release counts as overridden only if the type or signature matches. New members start with
+``_ycsbpy_``, which no plugin uses.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _ABSENT = object()
 
 
 def has_method(plugin: object, base: type, name: str) -> bool:
-    """Whether a plugin, or its class, has replaced the base's method by one that can be called in the same way."""
+    """Return whether a plugin instance or class overrides a method of ``base`` with a compatible signature."""
     ours, theirs = getattr(base, name), inspect.getattr_static(plugin, name, None)
     if theirs is ours or not (callable(theirs) or hasattr(type(theirs), "__get__")) or inspect.isdatadescriptor(theirs):
         return False
@@ -37,7 +37,7 @@ def has_method(plugin: object, base: type, name: str) -> bool:
 
 
 def has_value(plugin: object, name: str, kind: Any) -> bool:
-    """Whether an attribute of a plugin, or of its class, is of this type."""
+    """Return whether a plugin instance or class has an attribute of the given type."""
     try:
         return isinstance(getattr(plugin, name, _ABSENT), kind)
     except Exception:  # noqa: BLE001  the plugin's own property, which was never asked at this time
@@ -45,7 +45,7 @@ def has_value(plugin: object, name: str, kind: Any) -> bool:
 
 
 class OwnDefault:
-    """Replaces a property of a base class, so that a plugin can still assign to an attribute of that name."""
+    """Wraps a base class's read-only property, so that a plugin can still assign to an attribute of the same name."""
 
     def __init__(self, replaced: property) -> None:
         self._replaced = replaced

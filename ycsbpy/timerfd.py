@@ -32,7 +32,7 @@ def _checked(result: int) -> int:
 
 
 class TimerFd:
-    """A timer whose file descriptor becomes readable at the deadline. It is closed at the latest with this object."""
+    """A timer whose file descriptor becomes readable at the deadline. Garbage collection closes the descriptor."""
 
     def __init__(self) -> None:
         self._fd = _checked(_libc.timerfd_create(time.CLOCK_MONOTONIC, os.O_NONBLOCK | os.O_CLOEXEC))
@@ -42,7 +42,7 @@ class TimerFd:
         return self._fd
 
     def arm(self, deadline_ns: int) -> None:
-        """Set the deadline, which may have passed."""
+        """Set the timer's deadline, which may be in the past."""
         seconds, ns = divmod(max(deadline_ns, 1), 1_000_000_000)  # 0 would stop the timer
         new = ctypes.byref(_Itimerspec(0, 0, seconds, ns))
         _checked(_libc.timerfd_settime(self._fd, TFD_TIMER_ABSTIME, new, None))

@@ -21,7 +21,7 @@ LOCAL_SUFFIXES = (".localhost", ".internal")
 
 
 def refusal(host: str, origin: str, own: Collection[str] = ()) -> str:
-    """Why a request with these headers is refused; empty if it is not."""
+    """Return why a request with these ``Host`` and ``Origin`` headers must be rejected, or an empty string."""
     if host and not _is_local(host, own):
         return f"Host {host[:80]} is refused: use this machine's IP address or localhost"
     if origin and (not host or origin.partition("://")[2].lower() != host.lower()):
@@ -30,7 +30,7 @@ def refusal(host: str, origin: str, own: Collection[str] = ()) -> str:
 
 
 def _is_local(host: str, own: Collection[str]) -> bool:
-    """Whether a ``Host`` is an IP address or a name that no web site can have."""
+    """Return whether a ``Host`` header is an IP address, or a name that no public web site can have."""
     try:
         name = urlsplit(f"//{host}").hostname or ""
     except ValueError:

@@ -1,7 +1,7 @@
-"""HTTP servers on the running event loop, for programs and people, but not for web pages of other sites.
+"""A small HTTP server that runs on the current event loop and rejects cross-site requests.
 
-A handler is a function that takes a ``Request`` and returns an ``Answer``, or a coroutine if it has to wait. ``pages``
-and ``routed`` combine handlers.
+A handler is a plain or async function that takes a ``Request`` and returns its ``Answer``. ``pages`` and ``routed``
+combine handlers.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ MAX_BODY = 8 << 20
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """``path`` is as the client has sent it, with escaped characters."""
+    """An HTTP request. ``path`` is still percent-encoded."""
 
     method: str
     path: str
@@ -45,10 +45,10 @@ class Request:
     body: bytes
     query_pairs: tuple[tuple[str, str], ...] = ()
     parts: Mapping[str, str] = field(default_factory=dict)
-    """The named groups of the route's expression."""
+    """The path parameters, from the named groups of the route's regular expression."""
 
     def values(self, name: str) -> list[str]:
-        """All values of a parameter that the query may repeat."""
+        """Return all values of a repeated query parameter."""
         return [value for key, value in self.query_pairs if key == name]
 
 
@@ -62,23 +62,23 @@ class Answer:
 
 Handler: TypeAlias = Callable[[Request], Answer | Awaitable[Answer]]
 Route: TypeAlias = tuple[str, str, Handler]
-"""Methods, a regular expression for the whole path, and the handler."""
+"""An HTTP route: space-separated methods, a regular expression for the whole path, and the handler."""
 
 
 def json_answer(value: Any) -> Answer:
-    """An answer in JSON."""
+    """Return a response with ``value`` as its JSON body."""
     return Answer(json.dumps(value), "application/json; charset=utf-8")
 
 
 def pages(handlers: Mapping[str, Handler]) -> Handler:
-    """A handler that chooses one by path, for requests that only read."""
+    """Return a handler that dispatches GET and HEAD requests by exact path."""
     return routed([("GET HEAD", re.escape(path), handler) for path, handler in handlers.items()])
 
 
 def routed(
     routes: Iterable[Route], not_found: str = "404: Not Found", not_allowed: str = "405: Method Not Allowed"
 ) -> Handler:
-    """A handler that chooses the first one with the method and path. The texts are the answers if there is none."""
+    """Return a handler that dispatches to the first matching route. The two strings are the 404 and 405 bodies."""
     known = [(methods.split(), re.compile(path), handler) for methods, path, handler in routes]
 
     def choose(request: Request) -> Answer | Awaitable[Answer]:
@@ -98,8 +98,7 @@ def routed(
 
 
 def listen(host: str, port: int) -> socket.socket:
-    """A socket that listens on this address, with IPv6 if the host has nothing else. Raises ``OSError`` with the reason
-    only."""
+    """Open a listening socket, preferring IPv4. Raises ``OSError`` with a short reason."""
     try:
         families = {found[0] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)}
         family = socket.AF_INET if socket.AF_INET in families else socket.AF_INET6
@@ -110,7 +109,7 @@ def listen(host: str, port: int) -> socket.socket:
 
 @asynccontextmanager
 async def serving(listener: socket.socket, handler: Handler, host: str) -> AsyncIterator[None]:
-    """Serve on a listening socket. At the end, close it and all connections. ``host`` is the server's own name."""
+    """Serve HTTP on a listening socket, and close it and all connections on exit. ``host`` is the server's name."""
     names = {host, socket.gethostname()}
 
     def guarded(request: Request) -> Answer | Awaitable[Answer]:
@@ -129,7 +128,7 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
 
 
 class _Stream(IOStream):
-    """Refuses at once what cannot be HTTP, for example TLS. Tornado would wait for the end of the headers."""
+    """A stream that rejects non-HTTP data, such as TLS, at once. Tornado would wait for the end of the headers."""
 
     _began = False
 
@@ -152,7 +151,7 @@ class _Exchanges(httputil.HTTPServerConnectionDelegate):
 
 
 class _Exchange(httputil.HTTPMessageDelegate):
-    """One request and its answer."""
+    """Receives one HTTP request and sends the response."""
 
     def __init__(self, handler: Handler, connection: httputil.HTTPConnection) -> None:
         self._handler = handler
@@ -165,7 +164,7 @@ class _Exchange(httputil.HTTPMessageDelegate):
         self._headers = headers
 
     def data_received(self, chunk: bytes) -> None:
-        if len(self._body) <= MAX_BODY:  # the rest is only read, because clients send all before they read the answer
+        if len(self._body) <= MAX_BODY:  # drain the rest: clients send everything before they read the response
             self._body += chunk
 
     def finish(self) -> None:
