@@ -1,1 +1,1 @@
-"""The life of a job: its settings, its cluster and driver, its guards, its phases and its reports."""
+"""Takes a job (one load or one run) through validation, table preparation, its phases and its reports."""

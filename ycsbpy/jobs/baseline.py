@@ -29,13 +29,13 @@ __all__ = ["Baseline"]
 
 @dataclass(frozen=True, slots=True)
 class Baseline:
-    """Earlier reports, and the changes that must not happen."""
+    """The earlier reports to compare a run with, and the regressions that make the run fail."""
 
     old: tuple[NamedDocument, ...]
     conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
     files: tuple[NamedFile, ...] = ()
-    """All reports that were read, also those that do not count."""
+    """All report files that were read, including those excluded from the comparison."""
     folders: tuple[str, ...] = ()
 
     @classmethod
@@ -46,17 +46,18 @@ class Baseline:
         old, conditions = old_runs(reports), conditions_of(fail_on)
         compare_documents(
             old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
-        )  # find mistakes before the run
+        )  # validate the conditions before the run
         files = named("the baseline", *(report.name for report in reports))
         return cls(tuple(old), conditions, fail_inconclusive, tuple(files), folders_in(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
-        """Return the document with a problem for each forbidden change, and the comparison as text."""
+        """Compare a run with the baseline. Return its report with a problem per violated condition, and text to
+        print."""
         new = [NamedDocument("this run", document)]
         try:
             comparison = compare_documents(self.old, new, self.conditions, fail_inconclusive=self.fail_inconclusive)
         except UsageError as error:
-            # A condition that cannot be judged is missed.
+            # A condition that cannot be evaluated counts as violated.
             exit_code = ObjectiveMissed.exit_code if self.conditions else 0
             problems, lines = [make_problem(Kind.NOT_COMPARED, str(error), exit_code)], []
         else:
@@ -65,8 +66,11 @@ class Baseline:
         return replace(document, problems=(*document.problems, *problems)), lines
 
     def kept_from(self, document: Document, json_file: str) -> tuple[Document, str]:
-        """Return the document and the file to save it in. A run that has failed must not replace its baseline or join
-        its folder, or the next one would pass. It gets another name, and a warning that tells it."""
+        """Return the report and the path to save it to, keeping a failed run out of the baseline.
+
+        If a failed run replaced the baseline or joined its folder, the next run would pass. So the report gets another
+        file name, and a warning that says so.
+        """
         if not document.exit_code or not json_file or not self._includes(json_file):
             return document, json_file
         beside = name_for_failed(json_file)
@@ -76,7 +80,7 @@ class Baseline:
         return replace(document, problems=(*document.problems, kept)), beside
 
     def _without_false_advice(self, document: Document, comparison: Comparison) -> Document:
-        """If earlier runs were faster without more clients, their number is not why this one is slow."""
+        """Remove the advice to add clients if the baseline was faster without having more of them."""
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
         if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.old):
             return document

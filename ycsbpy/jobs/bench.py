@@ -1,8 +1,10 @@
-"""Performs one ``load`` or ``run`` in three steps, and returns the report's document.
+"""Executes one load or run in three steps, and returns its report.
 
-The first step needs no server (``job_checks``). The second opens the driver, and only reads (``server_checks``). The
-third writes (``prepare_table``, ``job_phases``). So nothing is dropped, created or noted before the last refusal.
-If workers run the phases, each of them takes these steps too (``on_workers``).
+1. Validate the job without a server (``job_checks``).
+2. Connect, and validate it against the server with reads only (``server_checks``).
+3. Prepare the table and run the phases (``prepare_table``, ``job_phases``).
+
+So nothing is written until every check has passed. With workers, each of them takes these steps too (``on_workers``).
 """
 
 from __future__ import annotations
@@ -49,11 +51,10 @@ def perform(
     stop: StopSignal | None = None,
     how: Perform | None = None,
 ) -> Document:
-    """Do a job on uvloop, from a thread without an event loop.
+    """Run a job on a new event loop and return its report. The calling thread must not be running an event loop.
 
-    On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the job; on other threads, ``stop`` does. The document then has
-    the results until the stop. ``how`` does the job, by default ``perform_async``. Raises ``YcsbpyError`` if the job
-    cannot start.
+    On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the job; on other threads, use ``stop``. The report then has the
+    results so far. ``how`` defaults to ``perform_async``. Raises ``YcsbpyError`` if the job cannot start.
     """
     stop, loop = stop or StopSignal(), JobLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
@@ -71,8 +72,11 @@ async def perform_async(
     start: CommonStart | None = None,
     workers: Workers | None = None,
 ) -> Document:
-    """Do a job on the running event loop. Signals are not handled here: stop the job by ``stop`` or by cancelling it.
-    With ``workers``, these may run its phases. With ``start``, the job is itself the shard of a worker."""
+    """Run a job on the current event loop and return its report.
+
+    Signals are not handled: use ``stop`` or cancel the task. A parent process passes ``workers``, which may then run
+    the phases. A worker passes ``start`` to run its shard in step with the others.
+    """
     observers = Observers(observer or Silent(), job.journal)
     running = RunningJob(
         job, observers, say, stop or StopSignal(), start or _own_start(job), is_worker=start is not None
@@ -119,7 +123,7 @@ async def _perform_steps(running: RunningJob, workers: Workers | None, stack: As
 
 
 async def _write(running: RunningJob, database: Database, ready: Ready) -> None:
-    """The third step: prepare the table and run the phases."""
+    """Prepare the table and run the phases. This is the first step of a job that writes."""
     running.job = with_watcher(running.job, database, ready.driver)
     with _outputs(running, database) as files:
         async with database.watched(running), prepared_table(running, database, ready):
@@ -128,7 +132,7 @@ async def _write(running: RunningJob, database: Database, ready: Ready) -> None:
 
 @contextmanager
 def _outputs(running: RunningJob, database: Database) -> Iterator[Recording]:
-    """Open the files of the measured phase, and the database's own display of it."""
+    """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job = running.job
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
@@ -142,5 +146,5 @@ def _own_start(job: Job) -> CommonStart | None:
 
 
 def verdict(document: Document) -> YcsbpyError | None:
-    """The error of a finished job, which has the exit code of the command; ``None`` if all went well."""
+    """Return the error that determines the exit code of a finished job, or ``None`` if the job succeeded."""
     return document.headlines[0].error() if document.headlines else None

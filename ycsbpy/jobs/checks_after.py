@@ -1,4 +1,4 @@
-"""Runs a workload's own checks after a job (``--check``), or says how to run them."""
+"""Runs a workload's consistency checks after a job (``--check``), or adds a hint on how to run them."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _NOT_FOR_CHECKS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
 def refuse_impossible_checks(job: Job, *, is_worker: bool) -> None:
-    """Raise ``UsageError`` before the job, if it is asked for checks that it could not run."""
+    """Raise ``UsageError`` if ``--check`` is set, but the workload has no checks or other shards may still write."""
     if not job.config.boolean(_CHECK):
         return
     if not job.workload.checks_table:
@@ -41,7 +41,10 @@ def refuse_impossible_checks(job: Job, *, is_worker: bool) -> None:
 
 
 async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
-    """Add the verdict of the checks to the job. Of several workers, the first one runs them when all have ended."""
+    """Run the workload's checks if ``--check`` is set, and record the result.
+
+    With workers, the first worker runs the checks after all have finished.
+    """
     job = running.job
     if not job.config.boolean(_CHECK):
         return
@@ -66,7 +69,7 @@ async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
 
 
 def with_hint_for_checks(job: Job, document: Document) -> Document:
-    """Say in the document of a run that its workload has checks which have not run."""
+    """Add a hint to a run's report if the workload has checks that were not run."""
     is_plain_run = job.command == "run" and not job.existing_data and document.capacity is None
     has_verdict = document.proofs or has_problem(document.problems, Kind.NOT_PROVEN) or job.config.boolean(_CHECK)
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
@@ -78,7 +81,10 @@ def with_hint_for_checks(job: Job, document: Document) -> Document:
 
 
 def _verify_command(job: Job, document: Document) -> str:
-    """The command for the checks; empty if the data have ended with the job, or if no file has the workload."""
+    """Build the ``ycsbpy verify data`` command line that runs the workload's checks.
+
+    Return an empty string if the data do not outlive the job, or if the workload is not defined in a file.
+    """
     config = job.config
     if job.driver is not None or job.has_own_workload or not any(file.endswith(".py") for file in config.files):
         return ""
@@ -89,7 +95,7 @@ def _verify_command(job: Job, document: Document) -> str:
     words = ["ycsbpy", "verify", "data", job.database]
     of_user = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
     for file in config.files:
-        if file not in of_user:  # each command reads the user's own file
+        if file not in of_user:  # every command reads the user's settings file anyway
             words += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
     secrets = []
     for name, text in config.non_default().items():

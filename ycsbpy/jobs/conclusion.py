@@ -1,4 +1,4 @@
-"""Concludes a job: compares its result with a baseline, and writes its reports."""
+"""Finishes a job: compares its result with a baseline, and writes its reports."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _ADVICE_AFTER_MISTAKE = (
 
 
 def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
-    """Read the reports to compare a job with, if there are any. Raises ``UsageError``."""
+    """Read the baseline reports, or return ``None`` if none are given. Raises ``UsageError`` for invalid options."""
     if reports is not None:
         from ycsbpy.jobs.baseline import Baseline
 
@@ -53,15 +53,17 @@ def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_i
 def with_reports(
     job: Job, json_file: str = "", html_file: str = "", baseline: Baseline | None = None, junit_file: str = ""
 ) -> Job:
-    """Return the job with what ``concluded`` has to do. Raises ``UsageError`` if a file cannot be written, or
-    would replace another file of the job. Only the JSON report may replace its baseline."""
+    """Return a copy of the job with its report files and baseline set. Raises ``UsageError`` for an unusable path."""
     job = replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
     check_files(job)
     return replace(job, journal=Journal(json_file or html_file))
 
 
 def check_files(job: Job) -> None:
-    """Raise the errors of ``with_reports``."""
+    """Raise ``UsageError`` if an output file is not writable, or would overwrite another file of the job.
+
+    Only the JSON report may overwrite the baseline.
+    """
     reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
     check_distinct([*inputs_of(job.config), *job.inputs], [*reports, *measurements])
     if job.baseline is not None:
@@ -78,8 +80,11 @@ def concluded(
     is_printed_later: bool = False,
     before_saving: Callable[[Document, list[str]], None] | None = None,
 ) -> tuple[Document, list[str]]:
-    """Compare the result of a job with its baseline, and save it. Return it with the problems of both steps, and the
-    comparison as text. If the result ``is_printed_later`` and has no file, the caller must remove the journal."""
+    """Compare a job's report with the baseline, and save the report.
+
+    Return the report with any new problems, and the comparison as text. If ``is_printed_later`` is set and the job has
+    no report file, the caller must remove the journal.
+    """
     document = with_conflicts_allowed(job, with_advice(job, with_hint_for_checks(job, document)))
     comparison: list[str] = []
     if job.baseline is not None:
@@ -97,7 +102,7 @@ def concluded(
 
 
 def with_advice(job: Job, document: Document) -> Document:
-    """Say in the document of a load that it can be continued, if records are missing and the cluster still runs."""
+    """Add advice on ``--resume`` to the report of an incomplete load, if the load can be resumed."""
     is_complete = all(phase.accounting.ok == phase.accounting.planned for phase in document.phases)
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
     if job.command != "load" or is_complete or is_gone or not job.follows_properties:
@@ -112,8 +117,7 @@ def with_advice(job: Job, document: Document) -> Document:
 
 
 def _save_reports(job: Job, document: Document, *, is_safe: bool) -> Document:
-    """Save the JSON report and the page of a job. Remove its journal if one was written, or if the result ``is_safe``
-    without them."""
+    """Save the JSON and HTML reports. Remove the recovery journal if either was written, or if ``is_safe`` is set."""
     for file, write in ((job.json_file, write_document), (job.html_file, _write_page)):
         if file:
             document, is_written = _save_one(document, file, write)
@@ -130,8 +134,10 @@ def _write_page(document: Document, path: str) -> None:
 
 
 def _save_one(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
-    """Write a document to a file, or to another place if that fails. Return the document, then with a problem that says
-    where it is, and whether it was written anywhere."""
+    """Write a report to ``path``, or to a fallback location if that fails.
+
+    Return the report, with a problem added if ``path`` failed, and whether it was written anywhere.
+    """
     try:
         write_somewhere(path, lambda place: write(document, place))
     except RunError as error:

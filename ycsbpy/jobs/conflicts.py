@@ -1,6 +1,7 @@
-"""Lets a run pass in spite of conflicts between transactions, if the program was started as ``go-ycsb``.
+"""Tolerates transaction conflicts when the program is invoked as ``go-ycsb``.
 
-Several clients on a small table always have some. go-ycsb counts them and exits with 0, and its scripts rely on that.
+Several clients on a small table always conflict. go-ycsb counts the conflicts and exits with 0, and scripts rely on
+that.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Connects to the database of a command that makes single calls, instead of doing a job."""
+"""Opens a driver for commands that send individual requests instead of running a job."""
 
 from __future__ import annotations
 
@@ -30,12 +30,13 @@ async def connected(
     like: DriverBase | None = None,
     on_open: Callable[[Database], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
-    """Open a driver for single calls, on the cluster that ``perform`` would use. At the end, close the driver and stop
-    the cluster if it was started here. With ``like``, connect as that open driver does, or use it. ``on_open`` gets the
-    database, whose ``check_writes`` must come before a write.
+    """Yield an open driver for individual requests, on the cluster that a job would use.
 
-    Raises ``YcsbpyError`` if there is no such driver or no cluster, and ``NoClusterError`` instead of starting one
-    without ``may_start``.
+    On exit, close the driver, and stop the cluster if it was started here. ``like`` is an open driver to reuse, or to
+    copy the connection settings from. ``on_open`` receives the database; call its ``check_writes`` before any write.
+
+    Raises ``YcsbpyError`` if the driver or the cluster is unavailable, and ``NoClusterError`` if there is no cluster
+    and ``may_start`` is false.
     """
     database = database_of(name, config, like).for_other_loop()
     database.driver_to_check()

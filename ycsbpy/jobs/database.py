@@ -1,7 +1,7 @@
-"""The database of a command: its driver, where it is, its checks and its watchers.
+"""The interface between jobs and a database: its driver, address, safety checks and monitoring.
 
-``Database`` is one that the user runs, and does what the driver's record of capabilities says. A database whose
-clusters ycsbpy finds, starts and observes names a subclass in that record.
+``Database`` represents a server that the user runs, and follows the driver's capabilities. If ycsbpy can discover,
+start or observe a database's clusters, the capabilities name a subclass.
 """
 
 from __future__ import annotations
@@ -35,8 +35,10 @@ __all__ = ["Database", "database_of"]
 
 
 def database_of(name: str, config: Config, driver: DriverBase | None = None) -> Database:
-    """The database of a command's DB argument, or of the user's open driver. No server is needed for this. Raises the
-    errors of ``choose_driver``."""
+    """Create the ``Database`` for a database name or an open driver, without connecting.
+
+    Raises the errors of ``choose_driver``.
+    """
     if driver is None:
         choice = choose_driver(name, config)
     elif isinstance(driver, Driver | SyncDriver):
@@ -49,8 +51,10 @@ def database_of(name: str, config: Config, driver: DriverBase | None = None) -> 
 
 
 class Database:
-    """What a job knows of its database, and the hooks that it calls in each of its steps. ``given`` is the user's open
-    driver. ``facts`` are for the report."""
+    """The target database of a job, with the hooks that the job calls in each step.
+
+    ``given`` is the open driver that the user passed, if any. ``facts`` describes the cluster in the report.
+    """
 
     def __init__(self, choice: DriverChoice, config: Config, given: Driver | SyncDriver | None = None) -> None:
         self.choice = choice
@@ -66,8 +70,10 @@ class Database:
     # -- without a server
 
     def driver(self) -> Driver | SyncDriver:
-        """The given driver, or a new one, which stays the same until ``reconfigure`` needs another. Raises
-        ``UsageError`` if it does not support the properties."""
+        """Return the user's driver, or create one and cache it until ``reconfigure`` discards it.
+
+        Raises ``UsageError`` if the driver does not support the properties.
+        """
         if self.given is not None:
             return self.given
         if self._driver is None:
@@ -76,7 +82,7 @@ class Database:
         return self._driver
 
     def second_driver(self) -> Driver | SyncDriver:
-        """A new driver like that of the job, which shares no connection with it."""
+        """Create another driver with the job's settings and separate connections."""
         return self._new_driver(self.config)
 
     def _new_driver(self, config: Config) -> Driver | SyncDriver:
@@ -85,7 +91,8 @@ class Database:
         return driver
 
     def reconfigure(self, config: Config) -> bool:
-        """Take other properties. Return whether that needs another driver, because this one has read some of them."""
+        """Switch to a new configuration. Return whether a new driver is needed, because a setting it read has
+        changed."""
         self.config = self.placed(config)
         if self._driver_settings.change_to(self.config.settings):
             return False
@@ -93,62 +100,64 @@ class Database:
         return True
 
     def driver_to_check(self) -> DriverBase | None:
-        """A driver for the checks that need no server; ``None`` if none can be made yet."""
+        """Return a driver for offline validation, or ``None`` if none can be created yet."""
         return self.driver()
 
     def check_job(self, job: Job, warn: Say) -> None:
-        """Raise ``UsageError`` for a job that this kind of database cannot do."""
+        """Raise ``UsageError`` if this kind of database does not support the job."""
         if job.splits:
             raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
 
     @property
     def is_named(self) -> bool:
-        """Whether the properties say where the database is."""
+        """Whether the configuration specifies the database's address."""
         return True
 
     def address(self) -> str:
-        """Where a command would connect to, in words; empty if that is not known."""
+        """Describe the server's address for messages. Return an empty string if it is unknown."""
         address = self.capabilities.address
         return "" if address is None else f"server at {printable(address(self.driver()), 200)}"
 
     def placed(self, config: Config) -> Config:
-        """Return properties with the address at which the database was found."""
+        """Return ``config`` with the address at which the database was discovered."""
         return config
 
     def for_other_loop(self) -> Database:
-        """The same database, for questions on another event loop than that of the job."""
+        """Return an equivalent ``Database`` that can be used outside the job's event loop."""
         return self
 
     # -- reading
 
     @asynccontextmanager
     async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
-        """Find the database, or start one for the time of the block. Without ``may_start``, raise ``NoClusterError``
-        instead of starting one."""
+        """Discover the database, or start one for the duration of the context.
+
+        Raises ``NoClusterError`` if there is none and ``may_start`` is false.
+        """
         yield
 
     @asynccontextmanager
     async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
-        """Refuse a job that would harm the database. While the block runs, stop a job that begins to harm it."""
+        """Reject a job that would harm the database, and stop the job if it becomes harmful within the context."""
         yield
 
     async def check_calls(self, say: Say) -> None:
-        """Raise ``UsageError`` if any call on the table would harm the database."""
+        """Raise ``UsageError`` if even reading the table would harm the database."""
 
     def check_writes(self, say: Say, table: str = "") -> None:
-        """Raise ``UsageError`` if writes would harm the database. ``table`` replaces that of the properties."""
+        """Raise ``UsageError`` if writes would harm the database. ``table`` overrides the configured table."""
 
     async def check_splits(self, say: Say) -> None:
-        """Raise ``UsageError`` if only the server can tell that it cannot do ``--pre-split``."""
+        """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
     def check_beside(self, others: Iterable[Database]) -> None:
-        """Raise ``UsageError`` if commands on this database would harm the work of commands on the ``others``."""
+        """Raise ``UsageError`` if commands on this database would interfere with commands on any of ``others``."""
 
     async def check_drop(self, say: Say) -> None:
         """Raise ``UsageError`` if deleting the table would harm the database."""
 
     def drop_question(self, *, all_keys: bool) -> str:
-        """What the user has to confirm."""
+        """Return the confirmation prompt for dropping the table."""
         question = f"Delete the table {printable(self.config.text('table'))} from {self.choice.name}"
         return f"{question}, even if no benchmark wrote it?" if all_keys else f"{question}?"
 
@@ -156,18 +165,18 @@ class Database:
 
     @asynccontextmanager
     async def ready_to_drop(self, say: Say) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
-        """Open a driver that can delete the table. Yield it with the properties that name the table's keys."""
+        """Yield an open driver that can drop the table, and the configuration that identifies the table's keys."""
         async with opened(self.driver(), say) if self.given is None else nullcontext():
             yield self.driver(), self.config
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        """Do what a load asks for after its table was created."""
+        """Prepare the newly created table for a load, for example by pre-splitting it."""
 
     @asynccontextmanager
     async def watched(self, running: RunningJob) -> AsyncIterator[None]:
-        """Add what follows the servers while the block runs."""
+        """Record cluster events, such as leader changes, for the duration of the context."""
         cluster, job = self._known_cluster(), running.job
-        asks_pd = not job.settings.shard.index and job.config.boolean("events")  # of several shards, only one asks
+        asks_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
         pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and asks_pd else ((), None)
         with recorded_events(running.observer, pd, tls) as events:
             running.observer = events
@@ -175,21 +184,22 @@ class Database:
         running.events += events.events
 
     def _known_cluster(self) -> TikvSettings | None:
-        """The TiKV cluster that has the data, whose events a job records."""
+        """Return the settings of the underlying TiKV cluster, if there is one, so that its events can be recorded."""
         return None
 
     def widened(self, watcher: Watcher, job: Job) -> Watcher:
-        """The driver's watcher of a phase, or one that also reads what is behind the driver's servers."""
+        """Extend the driver's watcher to also monitor the storage behind its servers. By default, return it
+        unchanged."""
         return watcher
 
     @contextmanager
     def shown(self, observer: Observer) -> Iterator[Observer]:
-        """Add an observer by which the database shows what is measured, if it has such a display."""
+        """Yield an observer that also sends live metrics to the database's dashboard, if it has one."""
         yield observer
 
 
 class _TrackedSettings(Mapping[str, Setting]):
-    """The settings of a driver's configuration. They remember which of them the driver has read."""
+    """A mapping of settings that tracks which of them the driver has read."""
 
     def __init__(self, settings: Mapping[str, Setting]) -> None:
         self._settings = settings
@@ -206,7 +216,8 @@ class _TrackedSettings(Mapping[str, Setting]):
         return len(self._settings)
 
     def change_to(self, settings: Mapping[str, Setting]) -> bool:
-        """Take these settings and return True, unless one that was read would change."""
+        """Replace the settings and return True. Return False instead if a setting that was already read would
+        change."""
         if any(self._settings[name].value != settings[name].value for name in self._read & self._settings.keys()):
             return False
         self._settings = settings

@@ -1,7 +1,7 @@
-"""Makes the jobs that take properties from their table: a run, and a load that is continued.
+"""Builds jobs. A run or a resumed load takes its missing properties from the table's manifest.
 
-Such a job is first made without the table, so that it can be checked without a server. Its second step then completes
-it, on the driver that it runs with.
+Such a job is first built without the manifest, so that it can be validated offline. Once connected, it reads the
+manifest through its own driver, and is rebuilt with those properties.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ __all__ = ["LoadComplete", "described_job", "job_for", "resumed_job"]
 
 _STAND_INS_OF_RUNS = {"recordcount": "1000"}
 _STAND_INS_OF_LOADS = {**_STAND_INS_OF_RUNS, "seed": "0"}
-"""Values that stand in for those which the user has left to the table."""
+"""Placeholder values for required properties, used until the manifest has been read."""
 
 
 class LoadComplete(Exception):  # noqa: N818  no error
-    """The load that a job was to continue has nothing left to write."""
+    """Raised by ``--resume`` if the load is already complete."""
 
 
 def job_for(
@@ -46,24 +46,27 @@ def job_for(
     driver: DriverBase | None = None,
     workload: Workload | None = None,
 ) -> Job:
-    """Like ``Job.of``, but a run uses the description of its table."""
+    """Build a load or run job. A run takes the properties that the user did not set from the table's manifest."""
     make = partial(Job.of, command, database, driver=driver, workload=workload)
     return described_job(make, database, config, driver) if command == "run" and workload is None else make(config)
 
 
 def described_job(make: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
-    """The run that ``make`` returns for the configuration, once the description of the table has completed that."""
+    """Build a run job with ``make``. Properties that the user did not set are read from the table's manifest."""
     if not reads_properties(database, config, driver):
         return make(config)
     return _job_to_complete(Completion(config, as_loaded, make), _STAND_INS_OF_RUNS, database, driver)
 
 
 def resumed_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
-    """The job that continues the table's load. This or the job raises ``LoadComplete``; and ``UsageError`` if the
-    progress is not stored, or if the configuration contradicts that load."""
+    """Build the job that resumes the table's interrupted load.
+
+    Building or running the job raises ``LoadComplete`` if nothing is left to load, and ``UsageError`` if there is no
+    checkpoint or the configuration contradicts the original load.
+    """
     if not is_described(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
-            config.for_command("load")  # its refusal says more
+            config.for_command("load")  # may raise a more specific error
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
 
     def make(rest: Config) -> Job:
@@ -88,8 +91,10 @@ async def _config_for_rest_of_load(driver: Driver | SyncDriver, table: Table, co
 def _job_to_complete(
     completion: Completion, stand_ins: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
-    """Make a job that its table will complete. If the user's properties are not enough for a job, try them with the
-    ``stand_ins``, and at last read the table now."""
+    """Build a provisional job, whose configuration is completed from the manifest after connecting.
+
+    If the user's properties are insufficient, retry with ``stand_ins``. As a last resort, read the manifest now.
+    """
     config = completion.config
     try:
         return replace(completion.make(config), completion=completion)
@@ -103,7 +108,7 @@ def _job_to_complete(
             filled = filled.with_value(name, text, "the table")
     with suppress(UsageError):
         return replace(completion.make(filled), completion=replace(completion, otherwise=refusal))
-    # No job can be made before the table is known, so that is read on a connection of its own.
+    # The job cannot be built without the manifest, so read it on a separate connection.
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
         raise refusal
     try:

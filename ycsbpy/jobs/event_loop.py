@@ -29,18 +29,20 @@ wait. The interval is long, because each wake-up takes the GIL from the job."""
 
 
 class JobLoop(uvloop.Loop):
-    """An event loop that aborts the connections which libraries have left behind when it closes. asyncpg leaves one
-    that is shutting TLS down after a failed login. PyMongo can leave one open if its client is closed while it looks
-    for a new primary; if warnings are errors, uvloop would then never close."""
+    """An event loop that aborts connections leaked by client libraries when it closes.
+
+    asyncpg leaks a connection that is shutting down TLS after a failed login. PyMongo can leak one if its client is
+    closed during the search for a new primary; if warnings are errors, uvloop would then never close.
+    """
 
     def __init__(self) -> None:
         super().__init__()
         self._secured: dict[Any, Any] = {}
-        """The TLS transport on each plain one."""
+        """Maps each plain transport to the TLS transport that wraps it."""
         self._most_secured = 0
         """When ``_secured`` grows beyond this size, its closed transports are removed."""
         self._of_pymongo: WeakSet[Any] = WeakSet()
-        """The protocols of PyMongo's connections."""
+        """The asyncio protocol objects of PyMongo's connections."""
 
     async def create_connection(self, protocol_factory: Any, *arguments: Any, **options: Any) -> Any:
         def new_protocol() -> Any:
@@ -73,7 +75,7 @@ class JobLoop(uvloop.Loop):
 
 
 def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> Answer:
-    """Like ``asyncio.run``, but do not wait for tasks and threads that never end, such as those of a broken driver."""
+    """Run ``work``, then close the loop. Unlike ``asyncio.run``, do not wait forever for stuck tasks and threads."""
     try:
         return loop.run_until_complete(work)
     finally:
@@ -86,8 +88,11 @@ def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> A
 
 
 def run_blocking(work: Coroutine[Any, Any, Answer], interrupt: Callable[[], object] | None = None) -> Answer:
-    """Wait for a coroutine, also on a thread that runs an event loop already, as in a notebook. Ctrl-C calls
-    ``interrupt`` on the coroutine's loop. Without that, it cancels the coroutine and is raised."""
+    """Run a coroutine on a helper thread and return its result. This also works inside a running event loop.
+
+    Ctrl-C calls ``interrupt`` on the coroutine's loop. Without ``interrupt``, it cancels the coroutine and is
+    re-raised.
+    """
     loop = JobLoop()
     task = loop.create_task(work)
     with ThreadPoolExecutor(1, "ycsbpy") as thread:
@@ -105,10 +110,9 @@ def run_blocking(work: Coroutine[Any, Any, Answer], interrupt: Callable[[], obje
 
 @contextmanager
 def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, say: Say) -> Iterator[None]:
-    """Request a stop on Ctrl-C, SIGTERM, or when the terminal closes, while the block runs. Then restore the previous
-    handlers. Under ``nohup``, closing the terminal does not stop the job.
+    """Turn Ctrl-C, SIGTERM and SIGHUP into stop requests within the context. Under ``nohup``, SIGHUP stays ignored.
 
-    The block includes the start and the end of the event loop, which an exception in a signal handler would break.
+    The context must cover the event loop's startup and shutdown, which an exception from a signal handler would break.
     """
     if threading.current_thread() is not threading.main_thread():
         yield

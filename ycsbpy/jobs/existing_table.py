@@ -1,4 +1,4 @@
-"""Asks about the table of a command that is no job, on a connection of its own."""
+"""Reads a table's metadata outside a job, on a separate connection."""
 
 from __future__ import annotations
 
@@ -40,10 +40,10 @@ Other = TypeVar("Other")
 
 
 def described(database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False) -> Config:
-    """Complete the configuration by the description of the table, if the database has one.
+    """Return the configuration with unset properties filled in from the table's manifest, if there is one.
 
-    Raises ``PropertyError`` if the user has set a value that contradicts it, and ``ClusterError`` or ``DriverError`` if
-    the cluster does not answer. Without a cluster, nothing changes. With ``on_workers``, only they need to reach it.
+    Raises ``PropertyError`` if a user's value contradicts the manifest, and ``ClusterError`` or ``DriverError`` if the
+    cluster does not respond. With ``on_workers``, the latter is only a warning, because the workers may still reach it.
     """
     if not reads_properties(database, config, driver):
         return config
@@ -56,14 +56,16 @@ def described(database: str, config: Config, *, driver: DriverBase | None = None
 
 
 def unread(config: Config, error: Exception) -> Config:
-    """The configuration for workers whose client cannot reach the database."""
+    """Return the configuration with a warning that this machine could not read the manifest."""
     reason = f"this machine cannot read the manifest of the table ({error})"
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
 
 def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | None = None) -> Undeleted:
-    """The records of a described configuration, without those that runs have deleted or left in doubt. Raises the
-    errors of ``described``, and ``RunError`` if no record is left."""
+    """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
+
+    ``config`` must come from ``described``, whose errors also apply here. Raises ``RunError`` if no record is left.
+    """
     everything = Undeleted([config])
     if not is_described(database, config, driver):
         return everything
@@ -73,7 +75,7 @@ def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | N
 
 
 def stored_description(database: str, config: Config) -> Description | None:
-    """The description of the table, if it has one. Raises the errors of ``described``."""
+    """Fetch the table's manifest, or return ``None`` if it has none. Raises the errors of ``described``."""
 
     async def read(_: Driver | SyncDriver, table: Table) -> Description | None:
         return table.description
@@ -82,12 +84,12 @@ def stored_description(database: str, config: Config) -> Description | None:
 
 
 def is_empty(database: str, config: Config) -> bool:
-    """Whether a table has no keys. Raises ``ClusterError`` if it cannot be read."""
+    """Return whether the table has no keys. Raises ``ClusterError`` if it cannot be read."""
     return ask(database, config, None, lambda _, table: table.is_empty(), otherwise=True)
 
 
 def is_described(database: str, config: Config, driver: DriverBase | None) -> bool:
-    """Whether a command uses the notes about its table."""
+    """Return whether table metadata is in use: the driver supports it, and ``--ignore-manifest`` is not set."""
     if config.boolean("ignoremanifest"):
         return False
     if driver is None and database == DATABASE_TIKV:
@@ -96,7 +98,7 @@ def is_described(database: str, config: Config, driver: DriverBase | None) -> bo
 
 
 def reads_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
-    """Whether a run takes properties from the database: from the manifest, or from the size of a scenario's tables."""
+    """Return whether a run reads properties from the database: from the manifest, or from a scenario's table sizes."""
     can_find_size = isinstance(config, LoadConfig) and config.can_find_size
     return is_described(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
@@ -108,7 +110,10 @@ def ask(
     question: Callable[[Driver | SyncDriver, Table], Awaitable[Answer]],
     otherwise: Other,
 ) -> Answer | Other:
-    """Read from the cluster, on a connection of its own. Return ``otherwise`` if there is no cluster."""
+    """Open the table on a separate connection, and call ``question`` with it.
+
+    Return the result, or ``otherwise`` if there is no cluster or the driver has no catalog.
+    """
 
     async def asked() -> Answer | Other:
         async with AsyncExitStack() as stack:

@@ -1,5 +1,7 @@
-"""Gives each job values that the table does not have yet. MySQL and MongoDB write nothing if a value stays the same,
-so a second run with the same seed would look faster."""
+"""Makes each job write different values from earlier jobs.
+
+MySQL and MongoDB skip a write that changes nothing, so a second run with the same seed would look faster.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +23,13 @@ _UPDATES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
 def seed_values(job: Job, workload: Workload) -> None:
-    """Choose the bytes of the values for all phases of a job. Its phases already differ from each other."""
+    """Seed the generator of field values once per job, from ``valueseed`` or at random. Phases differ anyway."""
     chosen = job.config.optional_integer("valueseed")
     workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
 
 
 def equal_values(job: Job, driver: DriverBase) -> Problem | None:
-    """A warning if the updates of a run can store what is there already, in a database that then skips the write."""
+    """Return a warning if the run's updates may rewrite identical values, and the database skips such writes."""
     workload = job.workload
     updates = any(name.removeprefix("BATCH_") in _UPDATES for name in workload.operation_names(Phase.RUN))
     if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_equal_writes:

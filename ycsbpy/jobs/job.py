@@ -1,4 +1,4 @@
-"""What a command has to do: its settings, its workload and its files, checked as far as possible without a cluster."""
+"""Defines ``Job``: the settings, workload and output files of one load or run."""
 
 from __future__ import annotations
 
@@ -42,41 +42,42 @@ if TYPE_CHECKING:
 __all__ = ["Completion", "Job", "Perform", "Say"]
 
 Say = Callable[[str], None]
-"""Shows a line to the user that is not a result."""
+"""A callback that shows a status message to the user."""
 
 Perform = Callable[..., Coroutine[Any, Any, "Document"]]
-"""Does a job, with the arguments of ``perform_async``: in this process, or on other machines."""
+"""A function that runs a job, in this process or on workers. It takes the arguments of ``perform_async``."""
 
 _shape_of_records = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
                                "zeropadding", "insertorder", "dataintegrity")  # fmt: skip
 _FIELDS_FROM_PROPERTIES = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
-"""Tools like jq change larger numbers in a JSON document."""
+"""The size of a random seed. Tools like jq round larger numbers in JSON."""
 
 
 @dataclass(frozen=True, slots=True)
 class Completion:
-    """How a job takes properties from its table. ``read`` completes the user's ``config`` by the table's notes, and
-    ``make`` creates the job for the result."""
+    """The deferred step that fills in a job's properties from the table's manifest after connecting.
+
+    ``read`` merges the table's metadata into the user's ``config``, and ``make`` builds the final job from the result.
+    """
 
     config: Config
     read: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     make: Callable[[Config], Job]
     otherwise: UsageError | None = None
-    """The error to raise if the table does not supply what the properties lack. While it is set, the job is only a
-    stand-in."""
+    """The error to raise if the manifest does not supply the missing properties. If set, the job is a placeholder."""
     then: Callable[[Job], None] = lambda _: None
-    """Is called with the completed job."""
+    """A callback that receives the final job."""
 
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """What a command does. The same object is run, shown, and saved with the report.
+    """The immutable specification of one load or run.
 
-    ``driver`` is a driver that is already open, for users of the library; without it the configuration names one.
-    ``warnings`` are lines about settings that work but are probably not intended. With ``existing_data`` the job starts
-    no cluster and loads no data; it raises ``ClusterError`` if there are none. At the end, ``concluded`` compares
-    the result with the ``baseline``, and writes ``json_file`` and ``html_file``.
+    ``driver`` is an open driver passed by a library user; otherwise the configuration selects one. ``warnings``
+    describe settings that are valid but probably unintended. With ``existing_data``, the job starts no cluster and
+    loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``concluded`` compares the result with
+    ``baseline``, and writes ``json_file`` and ``html_file``.
     """
 
     command: Command
@@ -91,9 +92,9 @@ class Job:
     objectives: tuple[Objective, ...] = ()
     existing_data: bool = False
     phase_runner: PhaseRunner = run_here
-    """Runs each measured phase."""
+    """The function that runs each measured phase, in this process or on workers."""
     search: Search | None = None
-    """Runs several phases in the place of the measured one."""
+    """A capacity search, which runs several phases instead of the single measured phase."""
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
@@ -102,12 +103,12 @@ class Job:
     has_own_workload: bool = False
     """Whether the workload was passed as an object, so that the configuration may not describe it."""
     preload: int | None = None
-    """How many records a run loads first, unmeasured. By default it loads all, and only into a new database."""
+    """The number of records that a run loads first, unmeasured. By default all, but only into a new database."""
     inputs: tuple[NamedFile, ...] = ()
-    """Files that it reads beside those of its configuration, such as a trace."""
+    """Input files that the configuration does not name, such as a trace."""
     completion: Completion | None = None
     left_out: Gaps = field(default_factory=Gaps)
-    """The records in doubt, which a verification does not read."""
+    """The records that a verification skips, because their inserts were never acknowledged."""
 
     @classmethod
     def of(
@@ -120,15 +121,17 @@ class Job:
         workload: Workload | None = None,
         paced: bool = False,
     ) -> Job:
-        """Check everything that needs no cluster, and draw a seed if none is set. ``paced`` is the argument of
-        ``RunSettings.from_config``. Raises ``UsageError``."""
+        """Build a job from a configuration, choosing a random seed if none is set.
+
+        ``paced`` is passed to ``RunSettings.from_config``. Raises ``UsageError`` for invalid settings.
+        """
         if config.text("history"):
             config = check_history_settings(config)
         if isinstance(config, ConfigWithWorkload):
             config = config.for_command(command)
         objectives = objectives_of(config)
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in objectives):
-            config = config.with_value("allowerrors", "100%", "the SLO for errors")  # which sets the limit
+            config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
         settings = RunSettings.from_config(config, command, paced=paced)
         if settings.threadcount < settings.shard.count:
             config = _with_client_for_each_shard(config, settings.shard.count)
@@ -162,13 +165,13 @@ class Job:
         )
 
     async def measure(self, order: PhaseOrder) -> Summary:
-        """Run the measured phase, or the search that takes its place."""
+        """Run the measured phase, or the capacity search if the job has one."""
         if self.search is None:
             return await self.phase_runner(order)
         return await self.search(self.phase_runner, order)
 
     def completed(self, config: Config) -> Job:
-        """This job with the properties that its ``completion`` has read. Raises ``UsageError``."""
+        """Rebuild the job with ``config``, which now includes the manifest's properties. Raises ``UsageError``."""
         completion, job = self.completion, replace(self, completion=None)
         assert completion is not None
         if config != completion.config or completion.otherwise is not None:
@@ -179,21 +182,20 @@ class Job:
 
     @property
     def database_config(self) -> Config:
-        """The properties for the database and its driver, whose checks must look at the table that the workload
-        uses."""
+        """The configuration for the driver and its checks, with ``table`` set to the table that the workload uses."""
         if self.workload.table == self.config.text("table"):
             return self.config
         return self.config.with_value("table", self.workload.table, type(self.workload).__name__)
 
     @property
     def drops(self) -> bool:
-        """Whether this is a load with ``dropdata``, in a database that honours it."""
+        """Whether this is a load that drops the table first (``dropdata``), on a database that supports that."""
         config = self.config
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
 
     @property
     def splits(self) -> bool:
-        """Whether this is a load that splits its table first."""
+        """Whether this is a load that pre-splits its table."""
         return self.command == "load" and self.settings.pre_split != 1
 
     @property
@@ -211,15 +213,17 @@ class Job:
 
     @property
     def follows_properties(self) -> bool:
-        """Whether the properties describe the records. A workload that was passed as an object may have its own."""
+        """Whether the configuration describes the workload's records. A workload object may have different settings."""
         if self.has_own_workload and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _shape_of_records(own) == _shape_of_records(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")
 
     def chosen_properties(self) -> dict[str, str]:
-        """The properties that differ from their defaults, without a count of operations that a time has replaced, and
-        without what a scenario sets only for TiKV."""
+        """Return the non-default properties that affect this job.
+
+        This excludes ``operationcount`` in a timed run, and a scenario's TiKV-only settings on other databases.
+        """
         chosen = self.config.non_default()
         if self.command == "run" and self.settings.operations is None:
             chosen.pop("operationcount", None)
@@ -228,7 +232,7 @@ class Job:
         return chosen
 
     def shown_properties(self, *, all_of_them: bool = False) -> dict[str, str]:
-        """The properties that differ from their defaults, the seed and the profile; or all properties."""
+        """Return the properties to display: the non-default ones (or all), plus the command, profile and seed."""
         shown = self.config.everything() if all_of_them else self.chosen_properties()
         return {**shown, "command": self.command, "profile": self.config.text("profile"), "seed": str(self.seed)}
 
@@ -242,7 +246,7 @@ class Job:
         problems: Iterable[Problem] = (),
         events: Iterable[ClusterEvent] = (),
     ) -> Document:
-        """The document of this job with its results."""
+        """Build the job's report from the summaries of its phases."""
         around = environment(self.config.secret_names())
         if self.has_own_workload:  # then the properties do not say what was measured
             around["workload_class"] = type(self.workload).__name__
@@ -274,7 +278,7 @@ class Job:
 
 
 def _with_client_for_each_shard(config: Config, shards: int) -> Config:
-    """A shard without a client would leave its operations undone."""
+    """Raise ``threadcount`` to the number of shards. A shard without a client would never run its operations."""
     if config.was_set("threadcount"):
         reason = f"each of the {shards} shards needs a client, so there are {shards}"
         config = config.with_warning(str(config.error("threadcount", reason)))

@@ -1,4 +1,4 @@
-"""The first step of a job: makes all refusals that need no server. ``--dry-run`` ends after it."""
+"""Step 1 of a job: all validation that needs no server. ``--dry-run`` ends after this step."""
 
 from __future__ import annotations
 
@@ -36,9 +36,10 @@ _HASH_DIGITS = 19
 def check_job(
     job: Job, warn: Say, *, is_local: bool = True, has_client: bool = False, is_dry_run: bool = False
 ) -> Database:
-    """Return the database of a job. Raises ``UsageError``, and ``DriverError`` if its driver cannot be imported.
+    """Validate a job without connecting, and return its ``Database``.
 
-    Unless the job ``is_local``, workers do it. If it ``has_client``, it is the shard of one of them.
+    ``is_local`` is false if remote workers run the job. ``has_client`` is true if this process is a worker. Raises
+    ``UsageError``, or ``DriverError`` if the driver cannot be imported.
     """
     database = database_of(job.database, job.database_config, job.driver)
     capabilities, settings = database.capabilities, job.settings
@@ -69,7 +70,7 @@ def check_job(
 
 
 def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
-    """The refusals that ask the driver, which need not be open. They are repeated when the table is known."""
+    """Check that the driver, which need not be open, supports the job. This runs again once the manifest is read."""
     capabilities, workload = capabilities_of(driver), job.workload
     _check_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
@@ -86,7 +87,7 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
 
 
 def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
-    """What a job is going to do. If the database ``is_new``, a run loads the records first."""
+    """Summarise what the job will do, for the database's checks. In a new database, a run loads the records first."""
     loads = job.command == "load" or is_new or bool(job.preload)
     operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
     if loads:
@@ -132,7 +133,10 @@ def _check_inserts_of_shard(job: Job) -> None:
 
 
 def _check_limits(job: Job, limits: DataLimits) -> None:
-    """Raises ``NotSupportedError``. What a workload of the user's does not declare fails operation by operation."""
+    """Raise ``NotSupportedError`` if the database cannot handle the workload's scans, key length or record size.
+
+    If a custom workload does not declare these, its individual operations fail instead.
+    """
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)
     if job.command == "run" and not limits.scans and OpKind.SCAN.name in names and names != workload.kind_names:

@@ -31,11 +31,11 @@ _VARIABLES_OF_FILES = (
     *("KRB5_CONFIG", "KRB5CCNAME", "KRB5_CLIENT_KTNAME"),
     *("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AZURE_FEDERATED_TOKEN_FILE"),
 )
-"""These name files that drivers or their libraries read for a login."""
+"""Environment variables that name files which drivers or client libraries read to authenticate."""
 
 
 def inputs_of(config: Config) -> list[NamedFile]:
-    """The files that a configuration was made of, and those that its properties or variables name."""
+    """Return a job's input files: its property files, and the files named by properties or environment variables."""
     files = named("the file of the settings", *config.files)
     for role, path in login_files():
         files += named(role, path)
@@ -52,7 +52,7 @@ def inputs_of(config: Config) -> list[NamedFile]:
 
 
 def _possible_files(name: str, text: str) -> list[NamedFile]:
-    """Drivers and scenarios can name files in plain text, also as the options of a URL."""
+    """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _OPTION_IN_URL.findall(text))]
     paths = [value for key, value in values if _NAME_OF_FILE.search(key) or "." in value or "/" in value]
     return named(f"the file of {name}", *(path for path in paths if path != "-"))
@@ -65,7 +65,7 @@ def _is_used(config: Config, name: str) -> bool:
 
 
 def playground_files(spec: Spec) -> list[NamedFile]:
-    """The files that a command's own playground is started with."""
+    """Return the programs, configuration files and state file of a playground that the command starts."""
     from ycsbpy.cluster.marker import MARKER
 
     programs = named("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
@@ -76,7 +76,7 @@ def playground_files(spec: Spec) -> list[NamedFile]:
 
 
 def measurement_files(job: Job) -> list[NamedFile]:
-    """The files that the properties of a job ask for. A prefix stands for all files that it can lead to."""
+    """Return the measurement files that a job may write. A file name prefix is expanded to all possible names."""
     outputs = job.outputs
     files = [
         *named("the final results", outputs.tables_file),

@@ -55,8 +55,10 @@ async def run_phases(
     *,
     is_new: bool,
 ) -> None:
-    """Run all phases. If the database ``is_new``, a run loads the records first. Only the measured phase is recorded in
-    files."""
+    """Run all phases of a job. In a new database, a run loads the records first.
+
+    Only the measured phase is recorded in files.
+    """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
     measured = replace(measured, begins_empty=running.begins_empty)
@@ -95,7 +97,7 @@ async def run_phases(
 
 
 async def _end_load(running: RunningJob, summary: Summary, refused: RefusedCalls) -> None:
-    """Store the last checkpoint. A load without checkpoints is not searched for lost records either."""
+    """Store the load's final checkpoint. Without checkpoints, warn if broken connections may have lost records."""
     if (keeper := running.keeper) is not None:
         await keeper.end(summary)
         refused.check(summary)
@@ -109,7 +111,7 @@ async def _end_load(running: RunningJob, summary: Summary, refused: RefusedCalls
 async def _load_first(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
-    """Load a database that was started for a run."""
+    """Load the records that a run needs, without measuring the load."""
     load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
     plan = with_steps(plan, load)
     running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
@@ -147,7 +149,7 @@ async def _run_unmeasured(
 async def _begin_keeping_progress(
     running: RunningJob, workload: Workload, table: Table | None
 ) -> ProgressKeeper | None:
-    """If the job loads a table that stays: describe the table, and return what stores the progress there."""
+    """Write the manifest and return the checkpointer. Return ``None`` unless the job loads a persistent table."""
     job = running.job
     if job.command != "load" or not job.follows_properties or table is None:
         return None
@@ -166,7 +168,7 @@ async def _begin_keeping_progress(
 async def _fill_holes(
     running: RunningJob, keeper: ProgressKeeper, table: Table, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
-    """Before a load continues, write the earlier records again that the database has lost."""
+    """Rewrite previously loaded records that the database has lost, before a load resumes."""
     job = running.job
     refill = await running.stop.unless_requested(plan_refill(job, driver, table, keeper, running.say))
     if refill is None:
@@ -183,8 +185,10 @@ async def _fill_holes(
 
 
 async def finish_files(running: RunningJob, files: Recording, summary: Summary) -> None:
-    """Finish the files of a phase. Errors are reported at the end, after the figures. A second stop ends the wait for a
-    pipe that nobody reads."""
+    """Finish writing the output files of a phase. Errors are reported after the results.
+
+    A second stop request abandons a pipe that nobody reads.
+    """
     with running.stop.listening(lambda: files.give_up() if running.stop.forced else None):
         finished = await asyncio.to_thread(files.finish, summary)
     for line in finished.written:

@@ -33,15 +33,19 @@ if TYPE_CHECKING:
 __all__ = ["Journal"]
 
 _FIRST_NS, _EVERY_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
-"""In between, it saves whenever the run has become about twice as long. Saving can delay clients that run in Python."""
+"""The time of the first save, and the maximum interval between saves.
+
+In between, the journal saves whenever the elapsed time has about doubled. Saving can delay Python clients.
+"""
 _ABOUT_TO_BEGIN_NS = 50_000_000
-"""An operation that has been due for a shorter time does not count as dropped."""
+"""The grace period before an operation that is due but has not started counts as dropped."""
 
 
 class Journal(Silent):
-    """An observer and a sink of the measured phase. A thread writes, so that a slow disk delays no operation.
+    """Periodically saves the partial results of the measured phase, for recovery after a crash.
 
-    ``report`` is the file that the job will write at its end, or empty. With ``None``, nothing is saved.
+    A background thread writes, so that a slow disk delays no operation. ``report`` is the path of the job's final
+    report, or empty if there is none. ``None`` disables the journal.
     """
 
     def __init__(self, report: str | None = None) -> None:
@@ -49,7 +53,7 @@ class Journal(Silent):
         self._places = [] if report is None else places_for(file)
         self._folders: list[Unfinished] = []
         self._is_open = False
-        """Whether the last of the folders can be written."""
+        """Whether the current journal folder is writable."""
         self._thread: ThreadPoolExecutor | None = None
         self._saving: Future[str] | None = None
         self._due_ns = _FIRST_NS
@@ -60,28 +64,28 @@ class Journal(Silent):
         self._new_windows: list[Window] = []
 
     def following(self, sinks: Sinks, plan: PhasePlan, document: Document, say: Callable[[str], None]) -> Sinks:
-        """Return the sinks of the measured phase with this one. ``document`` is that of the job without results."""
+        """Attach the journal to a phase, and return ``sinks`` with it added. ``document`` is the report so far."""
         if not self._places:
             return sinks
         self._plan, self._document, self._say = plan, document, say
         return replace(sinks, windows=(*sinks.windows, self))
 
     def begin(self, started_wall_ns: int) -> None:
-        """See ``WindowSink``."""
+        """Start the writer thread when the phase begins."""
         self._started_wall_ns = started_wall_ns
         self._thread = ThreadPoolExecutor(1, "ycsbpy-journal")
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """See ``WindowSink``."""
+        """Add the latencies of one time window to the totals."""
         self._total, self._inner = added((self._total, series)), added((self._inner, inner))
 
     def problem(self, problem: Problem) -> None:
-        """See ``Observer``."""
+        """Remember a problem for the next save."""
         if self._thread is not None:
             self._seen.append(problem)
 
     def progress(self, progress: Progress) -> None:
-        """See ``Observer``."""
+        """Collect the latest time window, and save the partial results if a save is due."""
         if self._thread is None or progress.window is None:
             return
         self._new_windows.append(progress.window)
@@ -106,14 +110,14 @@ class Journal(Silent):
         self._saving = self._thread.submit(self._save, counts, tuple(self._events))
 
     def remove(self) -> None:
-        """Remove what was saved. Call this when the complete result is safe."""
+        """Delete the journal. Call this once the final report has been saved or shown."""
         if self._thread is not None:
             self._thread.shutdown()
         while self._folders:
             self._folders.pop().remove()
 
     def keep(self, document: Document) -> None:
-        """Store the complete result, which has reached nobody. If that fails, the last saved state remains."""
+        """Save a final report that could not be delivered. If this fails too, the last partial result remains."""
         if self._thread is not None:
             self._thread.shutdown()
         if self._folders and document.phases:
@@ -121,7 +125,7 @@ class Journal(Silent):
                 self._folders[-1].save_document(document)
 
     def _save(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
-        """Save in the first place that works. Return the reason if none does."""
+        """Save the partial results in the first writable folder. Return the error message, or an empty string."""
         document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
         reason = ""
         while self._is_open or self._places:
@@ -141,7 +145,7 @@ class Journal(Silent):
 
 
 def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
-    """The phase as if it had been killed at the end of the last window."""
+    """Summarise the phase as if it had been killed at the end of the last time window."""
     due = 0
     if (times := plan.recorded or due_times(plan)) is not None:
         due = plan.shard.share(times.due_before(max(0, counts.elapsed_ns - _ABOUT_TO_BEGIN_NS)))

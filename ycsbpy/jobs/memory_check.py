@@ -1,4 +1,4 @@
-"""Refuses a job whose records cannot fit into the memory of this process."""
+"""Rejects a job whose records do not fit into the memory of this process."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 __all__ = ["check_memory"]
 
 _PER_RECORD, _PER_FIELD = 250, 55
-"""The bytes that Python's objects add in the memory driver."""
+"""The overhead of Python objects in the memory driver, in bytes."""
 _SMALL = 8 * 2**20
 
 
 def check_memory(job: Job, choice: DriverChoice | None) -> None:
-    """Raise ``PropertyError`` if the records in flight, or those of the database ``memory``, are too large."""
+    """Raise ``PropertyError`` if the records in flight, or those that the memory driver stores, exceed the memory."""
     config, settings = job.config, job.settings
     if job.preload is not None or not config.integer("recordcount") or config.value("insertcount") == 0:
         return
@@ -29,9 +29,9 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
         1, config.integer("recordcount") - config.integer("insertstart")
     )
     kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
-    if job.command == "load":  # which can end early, or be meant to be stopped
+    if job.command == "load":  # a timed or paced load may never write all records
         kept = 0 if settings.max_seconds or settings.target else settings.shard.share(kept)
-    _check_kept(job, kept, 0)  # drawing records of very many fields, to learn their size, takes seconds
+    _check_kept(job, kept, 0)  # fail early: sampling the size of records with very many fields takes seconds
     record = job.workload.load_bytes() // loaded
     in_flight = min(
         max(1, settings.shard.share(settings.threadcount)) * settings.batch, settings.operations or math.inf

@@ -1,5 +1,8 @@
-"""The steps of a job whose phases workers run. Each worker does the whole job for its shard. Their parent only does
-what must happen once: it completes the job by its table, drops that, writes the files, and adds up the results."""
+"""The parent process's part of a job that runs on workers.
+
+Each worker runs the whole job for its shard. The parent does only what must happen once: it reads the manifest, drops
+the table, writes the files, and merges the results.
+"""
 
 from __future__ import annotations
 
@@ -32,27 +35,32 @@ __all__ = ["StartedWorkers", "Workers", "connect_if_possible", "prepare_for_work
 
 
 class Workers(Protocol):
-    """The workers that a job may use."""
+    """The interface for starting a job's worker processes."""
 
     @property
     def are_remote(self) -> bool:
-        """Whether they are on other machines. Then perhaps only they reach the database."""
+        """Whether the workers are on other machines. If so, the parent may be unable to reach the database."""
 
     async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> StartedWorkers | None:
-        """Start workers until ``stack`` closes, and let them check the completed job. Return ``None`` if this process
-        is to do the job alone."""
+        """Start the workers and let them validate the job. They run until ``stack`` closes.
+
+        Return ``None`` if this process should run the job alone.
+        """
 
 
 class StartedWorkers(Protocol):
     async def run_phase(self, order: PhaseOrder) -> Summary:
-        """Their ``PhaseRunner``. Raises ``Interrupted`` if a stop has come before any phase."""
+        """Run one phase on the workers. Raises ``Interrupted`` if the job was stopped before any phase."""
 
     async def finish(self) -> Document:
-        """Wait for the end of their job, and return what they have found beside the phases."""
+        """Wait for the workers to finish, and return a report with their warnings, problems and events."""
 
 
 async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> Ready | None:
-    """Like ``connect``, for the parent of remote workers. A run can do without the description of its table."""
+    """Connect the parent of remote workers to the database, if it needs the manifest or has to drop the table.
+
+    If the database is unreachable, a run continues without the manifest, and the result is ``None``.
+    """
     job = running.job
     if job.completion is None and not job.drops:
         return None
@@ -67,8 +75,10 @@ async def connect_if_possible(running: RunningJob, database: Database, stack: As
 
 
 async def prepare_for_workers(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> None:
-    """Before a load, drop the table if the user asks for that: each worker would also drop what the others have
-    loaded. No worker can try whether the server accepts all clients."""
+    """Before workers load, drop the table if requested, and check that the server accepts all clients.
+
+    A worker can do neither: it would drop what the others have loaded, and it has only some of the clients.
+    """
     job = running.job
     if job.drops and ready.table is not None:
         await check_server(running, database, ready, stack)
@@ -78,7 +88,7 @@ async def prepare_for_workers(running: RunningJob, database: Database, ready: Re
 
 
 async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Recording) -> None:
-    """Like ``run_phases``."""
+    """Run the job's phases on the workers, and collect their results in ``running``."""
     job = replace(running.job, phase_runner=workers.run_phase)
     plan = phase_plans(job, load_first=False)[-1]
     sinks = job.journal.following(files.sinks, plan, replace(running.document(), driver={}), running.say)

@@ -1,4 +1,4 @@
-"""Opens a driver, and closes it."""
+"""Opens and closes drivers safely."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 __all__ = ["finish_cancelling", "opened"]
 
 CLOSE_S = 5.0
-"""How long a driver may take to close."""
+"""The timeout for closing a driver."""
 
 
 @asynccontextmanager
 async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None) -> AsyncIterator[None]:
-    """The driver is open while the block runs."""
+    """Open the driver for the duration of the context."""
     if reports_waits_to := capabilities_of(driver).reports_waits_to:
         reports_waits_to(driver, say)
     try:
@@ -44,7 +44,7 @@ async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None)
 
 
 async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
-    """Wait until the server has ended the calls that were given up. ``report`` gets the warning if it may not have."""
+    """Wait until the server has cancelled abandoned requests. If some may still run, pass a warning to ``report``."""
     inner = unwrapped(driver)
     finish = capabilities_of(inner).finish_cancelling
     if finish is not None and (problem := await finish(inner)) is not None:
@@ -52,7 +52,7 @@ async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Probl
 
 
 async def _close(driver: Driver | SyncDriver, warn: Say) -> None:
-    """Close a driver. One that hangs or fails costs a warning, and not the results."""
+    """Close a driver. If that hangs or fails, only warn, so that the results are not lost."""
     closing = _on_daemon(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
     await asyncio.wait([closing], timeout=CLOSE_S)
     if closing.cancel():
@@ -62,7 +62,7 @@ async def _close(driver: Driver | SyncDriver, warn: Say) -> None:
 
 
 def _on_daemon(call: Callable[[], None]) -> asyncio.Future[None]:
-    """Run a call on a thread for which the process does not wait at its end."""
+    """Run a function on a daemon thread, which cannot block the exit of the process."""
     done: Future[None] = Future()
     done.set_running_or_notify_cancel()
 

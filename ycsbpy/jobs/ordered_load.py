@@ -1,4 +1,4 @@
-"""Keeps the order of a scenario's load, also among workers: its steps one after another, and then ``after_load``."""
+"""Runs the steps of a scenario's load in order across all workers, followed by ``after_load``."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _CONNECTIONS_BROKE = "connections broke at the end of the load"
 
 @asynccontextmanager
 async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
-    """While the block runs the phase of a load, open each step when all workers have completed the one before it."""
+    """Within the context, start each load step only after all workers have completed the previous step."""
     load = life_of(workload).ordered_load
     if load is None or load.order is None:
         yield
@@ -44,7 +44,7 @@ async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterat
     try:
         yield
         if load.has_written_all:
-            await opening  # other workers may still need this one to agree
+            await opening  # other workers may still wait for this one at a barrier
     finally:
         opening.cancel()
         with suppress(asyncio.CancelledError):
@@ -70,7 +70,7 @@ async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder)
 
 
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
-    """If all workers have written their records, let the first one call ``after_load``. Then the load is complete."""
+    """Call ``after_load`` on the first worker once all records are written, and then mark the load complete."""
     job, keeper = running.job, running.keeper
     load = life_of(job.workload).ordered_load
     if load is None:
@@ -92,7 +92,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
 
 
 async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
-    """Check the log of blocks, and call ``after_load``. Return why the load is incomplete."""
+    """Verify the batch log and call ``after_load``. Return a problem if the load is incomplete."""
     keeper, life = running.keeper, life_of(running.job.workload)
     has_log = keeper is not None and keeper.has_log
 
@@ -100,7 +100,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
         return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
 
     async def attempt() -> Problem | None:
-        """Raises ``ClusterError`` if another attempt is safe."""
+        """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if keeper is None else keeper.disturbances.servers_lost
         if isinstance(keeper, StepsKeeper) and (gone := await keeper.take_back_lost_blocks()):
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"

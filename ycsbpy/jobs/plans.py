@@ -21,7 +21,7 @@ __all__ = ["phase_plans", "with_steps"]
 
 
 def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
-    """The phases of a job. The last one is measured."""
+    """Plan the phases of a job: an optional preload, an optional warm-up, and finally the measured phase."""
     settings = job.settings
     shard = settings.shard
     measured = PhasePlan(
@@ -85,7 +85,7 @@ def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
 
 
 def with_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
-    """The plan of a load with the steps of its workload, if that has any."""
+    """Return the plan with the workload's load steps and their total record count, if the workload has steps."""
     if (steps := workload._ycsbpy_steps) is None:  # noqa: SLF001  ours
         return plan
     return replace(plan, steps=steps, count=sum(step.records for step in steps))

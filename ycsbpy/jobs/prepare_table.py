@@ -1,4 +1,4 @@
-"""The third step of a job begins here, with its first writes: it drops and creates the table, and notes its use."""
+"""Step 3 of a job: drops and creates the table, and starts the heartbeat. These are the job's first writes."""
 
 from __future__ import annotations
 
@@ -31,8 +31,10 @@ __all__ = ["drop_data", "prepared_table"]
 
 @asynccontextmanager
 async def prepared_table(running: RunningJob, database: Database, ready: Ready) -> AsyncIterator[None]:
-    """Drop and create the table, and let other commands see that this job uses it while the block runs. After a stop,
-    nothing may have been prepared."""
+    """Prepare the table, register the job as its writer within the context, and check the data afterwards.
+
+    If a stop was requested, the table may not have been prepared.
+    """
     async with AsyncExitStack() as stack:
         presence = await running.stop.unless_requested(_prepare(running, database, ready, stack))
         yield
@@ -59,8 +61,8 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
 
 
 async def drop_data(job: Job, table: Table, say: Say) -> None:
-    """Do what ``dropdata=true`` asks for."""
-    noted = Table(table.driver, table.catalog, table.name)  # also with --ignore-manifest, its notes must not stay
+    """Drop the table and its metadata before a load (``dropdata=true``)."""
+    noted = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
     noted.silent = table.silent
     await noted.refresh()
     for line in f"dropdata: {await Deletion(noted, job.config, say).perform()}".splitlines():
@@ -69,7 +71,7 @@ async def drop_data(job: Job, table: Table, say: Say) -> None:
 
 
 async def _conclude(running: RunningJob, ready: Ready, presence: Presence | None) -> None:
-    """After the last phase: look for lost records, and let the server analyze a table that was loaded."""
+    """After the last phase, check for lost records. After a load, also finish it and update the table statistics."""
     job, table, summary, stop = running.job, ready.table, running.phases[-1], running.stop
     problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
     if problem is None and table is not None and presence is not None and running.keeper is not None:

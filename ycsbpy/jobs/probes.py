@@ -1,4 +1,4 @@
-"""Asks whether a server is alive while no operation is answered. Calls may also wait for a lock, or for a pooler."""
+"""Probes whether the server is alive during a stall. Operations may merely be waiting for a lock or a pooler."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ __all__ = ["Prober"]
 
 _ANSWER_S = 3.0
 _PAUSE_NS = 5 * NS_PER_SECOND
-"""The least time from one probe to the next within a silence."""
+"""The minimum time between two probes during one stall."""
 _MOST_PROBES = 20
 
 
 class Prober(Silent):
-    """The observer of a phase that probes the server after a window in which operations waited in vain.
+    """Probes the server after each time window in which pending operations got no response.
 
-    A probe asks in two ways, and one answer is enough. The watcher's own connection may be stuck behind the same lock
-    as the operations, and the connection of a new driver may wait for the same pooler. ``new_driver`` is ``None`` if
-    the user has given the driver.
+    A probe tries both the watcher's connection and a new one, and either response is enough. The former may be blocked
+    by the same lock as the operations, and the latter by the same pooler. ``new_driver`` is ``None`` if the user
+    supplied the driver.
     """
 
     def __init__(self, watcher: Watcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:
@@ -55,7 +55,7 @@ class Prober(Silent):
             self._tasks.append(asyncio.create_task(self._probe(), context=self._context.copy()))
 
     async def finish(self) -> tuple[Probe, ...]:
-        """End the probes that still wait, and return all."""
+        """Cancel the pending probes, and return the results of all probes."""
         await _cancel(self._tasks)
         return tuple(self._probes)
 
@@ -67,7 +67,7 @@ class Prober(Silent):
             silent.extend(await self._watcher.silent_servers())
             return servers > 0 and not silent
 
-        with logging_to(ConnectionLog()):  # these are no connections of the phase
+        with logging_to(ConnectionLog()):  # keep the probes out of the phase's connection log
             questions = [asyncio.create_task(all_answer())]
             if self._new_driver is not None and servers <= 1:
                 questions.append(asyncio.create_task(_can_open(self._new_driver)))
@@ -84,7 +84,7 @@ class Prober(Silent):
 
 
 async def _can_open(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
-    """Whether a new driver gets a connection, and an answer to its first question."""
+    """Return whether a new driver can connect and gets a response to its first request."""
     try:
         async with opened(new_driver(), say=lambda _: None):
             return True

@@ -1,4 +1,4 @@
-"""A job while it runs: who follows it, and what it has found so far."""
+"""The mutable state of a job while it runs: its observers and its results so far."""
 
 from __future__ import annotations
 
@@ -30,14 +30,16 @@ __all__ = ["RunningJob", "not_written"]
 
 
 def not_written(reason: str) -> Problem:
-    """The problem of a file that could not be written; ``reason`` names it."""
+    """Return the problem for an output file that could not be written. ``reason`` includes the file name."""
     return make_problem(Kind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
 
 
 @dataclass(slots=True)
 class RunningJob:
-    """What the steps of a job share. ``start`` is the start that it has in common with other load generators.
-    ``cluster`` and ``driver`` are facts for the report."""
+    """The mutable state that the steps of a job share.
+
+    ``start`` synchronises the start with other load generators. ``cluster`` and ``driver`` hold details for the report.
+    """
 
     job: Job
     observer: Observer
@@ -45,14 +47,14 @@ class RunningJob:
     stop: StopSignal
     start: CommonStart | None = None
     is_worker: bool = False
-    """Whether the job is the shard of a worker. Its parent then shows the progress."""
+    """Whether this process is a worker. If so, the parent process shows the progress."""
     phases: list[Summary] = field(default_factory=list)
     ran: bool = False
     """Whether the measured phase has run."""
     begins_empty: bool = False
-    """As ``PhasePlan.begins_empty``."""
+    """Whether a sample of reads before the run found none of the expected records."""
     keeper: ProgressKeeper | None = None
-    """Follows the records of a load, if its table stays."""
+    """Stores the checkpoints of a load into a persistent table."""
     cluster: dict[str, str] = field(default_factory=dict)
     driver: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
@@ -62,12 +64,14 @@ class RunningJob:
 
     @property
     def splits_table(self) -> bool:
-        """Whether this job does ``--pre-split``. Of several workers, the others wait for the first."""
+        """Whether this process pre-splits the table. With workers, only the first does, and the others wait."""
         return self.job.splits and not (self.is_worker and self.job.settings.shard.index > 0)
 
     async def agree(self, is_ok: bool) -> bool:
-        """Wait until all workers have called this, and return whether ``is_ok`` for all of them. The answer is False if
-        a worker has ended, and after a stop. A job without workers does not wait."""
+        """Wait at a barrier for all workers, and return whether all of them passed a true ``is_ok``.
+
+        Return False if a worker has exited or the job was stopped. Without workers, return ``is_ok`` at once.
+        """
         if not self.is_worker or self.start is None:
             return is_ok
         return bool(await self.stop.unless_requested(self.start.agree(is_ok)))
@@ -78,7 +82,7 @@ class RunningJob:
         self.say(f"warning: {safe_text(line)}")
 
     def warn_once(self, line: str) -> None:
-        """The same for a check that is repeated."""
+        """Show and record a warning, unless the same warning was already given."""
         if line not in self.warnings:
             self.warn(line)
 
@@ -88,8 +92,8 @@ class RunningJob:
         self.observer.problem(problem)
 
     def document(self) -> Document:
-        """The document with the results so far."""
-        measured = {problem.kind for phase in self.phases for problem in phase.problems}  # better than a sample
+        """Build the report from the results so far."""
+        measured = {problem.kind for phase in self.phases for problem in phase.problems}  # these supersede samples
         problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)

@@ -1,4 +1,4 @@
-"""The second step of a job: opens its driver, reads what the database has, and makes the refusals that need that.
+"""Step 2 of a job: opens the driver, reads the table's metadata, and validates the job against the server.
 
 Nothing is written here.
 """
@@ -46,8 +46,11 @@ _WITHIN_S = 5.0
 
 
 class Ready(NamedTuple):
-    """What a job works with. It has a ``table`` if that outlives the job and is known to the driver. The workload is
-    that on the records which the table has now. If the database ``is_new``, it has no records yet."""
+    """The open driver, table and workload of a connected job.
+
+    ``table`` is ``None`` if the data do not outlive the job, or the driver has no catalog. ``workload`` is adjusted to
+    the records that currently exist. ``is_new`` means that the database has no records yet.
+    """
 
     driver: Driver | SyncDriver
     table: Table | None
@@ -57,7 +60,7 @@ class Ready(NamedTuple):
 
 @asynccontextmanager
 async def found(job: Job, database: Database, say: Say) -> AsyncIterator[None]:
-    """Find the database of a job, or start it for the time of the block."""
+    """Discover the job's database, or start one for the duration of the context."""
     refusal = None if job.completion is None else job.completion.otherwise
     may_start = job.settings.shard.is_whole and not job.existing_data and refusal is None
     async with AsyncExitStack() as stack:
@@ -69,8 +72,10 @@ async def found(job: Job, database: Database, say: Say) -> AsyncIterator[None]:
 
 
 async def connect(running: RunningJob, database: Database, stack: AsyncExitStack) -> Ready:
-    """Open the driver until ``stack`` closes, read the notes about the table, and complete the job by them. The
-    database must have been found."""
+    """Open the driver, read the table's metadata, and fill in the job's properties from it.
+
+    The database must already have been discovered. The driver stays open until ``stack`` closes.
+    """
     connection = await stack.enter_async_context(AsyncExitStack())
     await _open(running, database, connection)
     ready, completion = await _with_table(running.job, database), running.job.completion
@@ -85,14 +90,14 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
         raise NotSupportedError(f"--resume: the driver {ready.driver.name} stores no load checkpoints")
     running.job = running.job.completed(config)
     check_files(running.job)
-    if database.reconfigure(running.job.database_config):  # a driver cannot change the form of its records
+    if database.reconfigure(running.job.database_config):  # an open driver cannot change its record format
         await connection.aclose()
         await _open(running, database, connection)
     return await _with_table(running.job, database)
 
 
 async def _check_exists(table: Table) -> None:
-    """Raise ``RunError`` instead of asking the user for the properties of a table that is not there."""
+    """Raise ``RunError`` if the table is missing or empty, which helps more than an error about missing properties."""
     with suppress(ClusterError, TimeoutError):
         async with asyncio.timeout(_WITHIN_S):
             if not table.notes and await table.is_empty():
@@ -118,7 +123,7 @@ async def _with_table(job: Job, database: Database) -> Ready:
 
 
 async def check_server(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Ready:
-    """Make the last refusals. The database's guard stays until ``stack`` closes."""
+    """Run the checks that need the server. The database's safety guard stays active until ``stack`` closes."""
     job, driver, table = running.job, ready.driver, ready.table
     intent = intent_of(job, running.warn_once, is_new=ready.is_new)
     check_driver(job, driver, intent)
@@ -140,15 +145,17 @@ async def check_server(running: RunningJob, database: Database, ready: Ready, st
 
 
 async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> None:
-    """A load changes the table before its phase connects. Shards connect only together, for even load behind a
-    balancer."""
+    """Check that the server accepts connections for all clients, before a load changes the table.
+
+    Shards skip this check: they must connect together to be spread evenly behind a load balancer.
+    """
     job = running.job
     if job.settings.shard.is_whole:
         await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.say)
 
 
 async def _read_notes(table: Table, *, is_needed: bool) -> None:
-    """A run can do without them. It then reports itself what is wrong with the database."""
+    """Read the table's metadata. Unless it ``is_needed``, ignore failures: the run will report them itself."""
     try:
         async with asyncio.timeout(None if is_needed else _WITHIN_S):
             await table.refresh()
@@ -179,7 +186,7 @@ async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver,
 
 
 async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDriver, workload: Workload) -> Workload:
-    """Return the workload with its inserts after the records that earlier runs have inserted."""
+    """Return the workload with its inserts starting after the records that earlier runs have inserted."""
     job = running.job
     if not workload.appends_from or not job.settings.insert_from_found:
         return workload
@@ -202,7 +209,7 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
 
 
 def user_of(job: Job) -> User:
-    """What other commands need to know about a job that writes."""
+    """Describe a writing job for its heartbeat, so that other commands can detect conflicts."""
     records = {}
     if job.follows_properties:
         described = Description.of(job.config)

@@ -29,7 +29,7 @@ __all__ = ["Finding", "StrictResult", "expecting", "save_log", "strict_result"]
 
 
 def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
-    """Write the log of a command that began at ``began_ns`` (since 1970). Return the problem if that fails."""
+    """Save the log of acknowledged writes, and return any error messages. ``began_ns`` is the job's Unix start time."""
     data, ended_ns = workload.strict_data, time.time_ns()
     assert data is not None
 
@@ -48,10 +48,10 @@ def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
 
 
 def expecting(logs: Sequence[str], config: Config, gaps: Iterable[Gap] = ()) -> tuple[CoreWorkload, Config]:
-    """Return a workload that checks the table against the logs, and the configuration for reading all their records.
-    From the first of the ``gaps`` on, runs have inserted the records, so only the logs say which of them must exist.
+    """Return a workload that verifies the table against write logs, and a configuration that covers all logged records.
 
-    Raises ``UsageError`` if the table has no stamps, or if a file is not a complete log.
+    Records from the first of ``gaps`` onwards were inserted by runs, so only the logs determine which must exist.
+    Raises ``UsageError`` if the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
     """
     if config.text("dataintegrity") != "strict":
         raise UsageError("--log: the table was not loaded with dataintegrity=strict, so its records have no stamps")
@@ -79,8 +79,11 @@ def _check_version(log: str) -> None:
 
 
 class Finding(NamedTuple):
-    """A record that is not as expected. Without ``expected``, it is correct, but other writes overlapped with the last
-    one, or have an unknown outcome, so their values would have been correct too."""
+    """A record that differs from its last acknowledged write.
+
+    If ``expected`` is empty, the record is valid but ambiguous: other writes overlapped the last one or have an unknown
+    outcome, so their values would have been valid too.
+    """
 
     key: str
     region: int
@@ -116,7 +119,7 @@ class StrictResult(NamedTuple):
 
 
 def strict_result(data: StrictData) -> StrictResult:
-    """Return what was found by reading the table."""
+    """Collect the wrong and the uncertain records that the verification found."""
     wrong, uncertain = [], []
     for key, region, store, expected, found in data.findings():
         name = key.decode("utf-8", "backslashreplace")

@@ -1,4 +1,4 @@
-"""Connects what follows a job while it runs: its metrics, and the watchers of its database."""
+"""Attaches monitoring to a job: the metrics endpoint, and the watcher that collects server statistics."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _BEFORE_START_S = 3.0
 
 @asynccontextmanager
 async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[Observer]:
-    """Serve metrics while the block runs, if the user wants them."""
+    """Serve live metrics over HTTP within the context, if the job is configured to."""
     if job.outputs.metrics is None:
         yield observer
         return
@@ -49,7 +49,7 @@ async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[
 
 
 def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
-    """The job with the database's watcher around each measured phase. Of several shards, only one asks the servers."""
+    """Return the job with server monitoring around each measured phase. Only the first shard monitors the servers."""
     new_watcher = database.capabilities.watcher
     if new_watcher is None or job.settings.shard.index:
         return job
@@ -73,7 +73,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
 
 
 async def _after_begin(watcher: Watcher, job: Job, order: PhaseOrder) -> Summary:
-    """If the phase has to wait long for a common start, the watcher begins shortly before that."""
+    """Start the watcher and run the phase. With a distant ``--start-at``, the watcher starts just before that time."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _BEFORE_START_S
     if pause_s <= 0:
@@ -98,7 +98,7 @@ def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tup
     counters = counters_of(recorded)
     if counters is not None:
         if type(job.workload).own_calls is not Workload.own_calls:
-            counters = replace(counters, requests_per_record={})  # nobody knows how many requests its operations send
+            counters = replace(counters, requests_per_record={})  # unknown for custom operations
         elif job.config.text("fieldlengthdistribution") == "constant":
             size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
             counters = replace(counters, record_bytes=size)

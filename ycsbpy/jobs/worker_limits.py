@@ -1,4 +1,4 @@
-"""What workers cannot do."""
+"""Detects jobs that cannot run on worker processes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["obstacle_to_workers"]
 
 
 def obstacle_to_workers(job: Job) -> UsageError | None:
-    """Why workers cannot do a job."""
+    """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
     if not job.settings.shard.is_whole:
