@@ -1,1 +1,1 @@
-"""The state of a cluster as its PD reports it."""
+"""Reads and checks the state of a TiKV cluster through PD."""

@@ -1,6 +1,6 @@
-"""The benchmarks that run on a playground: their rate and latency, as they report them once a second.
+"""Collects the throughput and latency that benchmarks report to a playground once a second.
 
-They are shown on the playground's page, on the same time axis as its Regions.
+The playground's dashboard shows them on the same time axis as its Regions.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ __all__ = ["Benchmarks"]
 
 MAX_SECONDS = 3600
 QUIET_S = 3.0
-"""A benchmark that has not reported for this time has ended."""
+"""A benchmark counts as finished if it has not reported for this long."""
 LONGEST_NAME = 40
 FIGURES = ("at", "rate", "p50_us", "p99_us")
 _Second = tuple[float, float, float | None, float | None]
@@ -31,8 +31,10 @@ _Second = tuple[float, float, float | None, float | None]
 
 @dataclass(slots=True)
 class _Line:
-    """The seconds of all benchmarks that ran under a name, one after the other: the id of the benchmark and the values
-    of ``FIGURES``. ``benchmark`` is the id of the last one."""
+    """One chart line: the per-second metrics of consecutive benchmarks with the same name.
+
+    Each sample is a benchmark id and the values of ``FIGURES``. ``benchmark`` is the most recent id.
+    """
 
     benchmark: str
     seconds: Thinned[tuple[str, _Second]] = field(default_factory=lambda: Thinned(MAX_SECONDS))
@@ -43,7 +45,7 @@ class _Line:
 
 
 class Benchmarks:
-    """Collects reports, and makes their charts. One thread may add reports while others read."""
+    """Collects and charts the live metrics of benchmarks. One thread may add metrics while others read."""
 
     def __init__(self) -> None:
         self._lines: dict[str, _Line] = {}
@@ -62,7 +64,7 @@ class Benchmarks:
             self._line(name, benchmark, at).seconds.add((benchmark, (at, rate, p50 or None, p99 or None)))
 
     def _line(self, name: str, benchmark: str, at: float) -> _Line:
-        """The line of a benchmark. Benchmarks that run at the same time have different ones."""
+        """Return the chart line for a benchmark. Concurrent benchmarks get separate lines."""
         number = 1
         while True:
             title = f"{name} {number}" if number > 1 else name
@@ -75,7 +77,7 @@ class Benchmarks:
             number += 1
 
     def panels(self, started_at: float, now_s: float) -> list[Panel]:
-        """The rate and the latency over time, in seconds since ``started_at``; empty before the first report."""
+        """Return throughput and latency charts, timed from ``started_at``. There are none before the first report."""
         with self._lock:
             lines = {name: _with_pauses(line.seconds) for name, line in self._lines.items()}
         rates, latencies = [], []
@@ -94,7 +96,7 @@ class Benchmarks:
 
 
 def _with_pauses(seconds: Sequence[tuple[str, _Second]]) -> list[_Second | None]:
-    """The values of each second, and ``None`` between two benchmarks."""
+    """Return the per-second samples, with ``None`` inserted between benchmarks to break the chart line."""
     values: list[_Second | None] = []
     for _, part in groupby(seconds, key=itemgetter(0)):
         values += [None] * bool(values) + [second for _, second in part]
@@ -102,7 +104,7 @@ def _with_pauses(seconds: Sequence[tuple[str, _Second]]) -> list[_Second | None]
 
 
 def _positions(seconds: Sequence[_Second | None], started_at: float) -> list[float]:
-    """The time of each entry. A pause is just after the second before it."""
+    """Return each sample's position on the time axis. A gap is placed just after the preceding sample."""
     positions: list[float] = []
     for second in seconds:
         positions.append(second[0] - started_at if second else positions[-1] + 0.1)

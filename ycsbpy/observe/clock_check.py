@@ -1,4 +1,4 @@
-"""Compares this machine's clock with PD's, which all clients of a cluster can ask."""
+"""Detects clock skew between this machine and PD, the common reference for all clients of a cluster."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ ALLOWED_S = 2.0
 
 
 def clock_warnings(endpoints: Sequence[str], tls: TlsFiles | None) -> list[str]:
-    """A warning if the clocks differ by 2 s or more. Nothing if they agree, or if PD does not answer."""
+    """Return a warning if the local clock differs from PD's by 2 s or more. Return none if PD does not respond."""
     pd = PdHttp(endpoints, timeout_s=2.0, tls=tls)
     if not pd.healthy() or pd.date is None:
         return []

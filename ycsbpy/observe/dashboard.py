@@ -31,7 +31,7 @@ POLICY = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src '
 
 @contextmanager
 def dashboard(endpoints: Sequence[str], name: str, benchmarks: Benchmarks) -> Iterator[dict[str, Handler]]:
-    """The handlers for the paths. The PD at these addresses is sampled while the block runs."""
+    """Yield the dashboard's HTTP handlers by path, and sample PD in the background within the context."""
     timeline = Timeline()
 
     def picture() -> str:
@@ -46,7 +46,7 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: Benchmarks) -> It
             "/dashboard/picture": lambda _: _answer(picture(), "text/html"),
             "/dashboard/timeline.json": lambda _: json_answer(timeline.to_json()),
             "/dashboard/page.css": lambda _: _answer(style(), "text/css"),
-            "/dashboard/style.css": lambda _: _answer(style(), "text/css"),  # its released name
+            "/dashboard/style.css": lambda _: _answer(style(), "text/css"),  # the path in earlier releases
             "/dashboard/page.js": lambda _: _answer(script(), "text/javascript"),
         }
     finally:

@@ -1,8 +1,8 @@
-"""Records what happens in a cluster while it is measured: splits, new leaders, moved replicas, and stores that fail.
+"""Records cluster events during a job: splits, leader changes, moved replicas, and store failures.
 
-PD is asked once a second, in turn for its stores and its Regions. In a cluster with many Regions only the stores are
-read, because a list of all Regions would cost PD too much. The load generator itself notices first if a store does not
-answer; PD needs 10 s and more.
+PD is polled once a second, alternating between stores and Regions. In a large cluster only the stores are read, because
+listing all Regions would cost PD too much. The load generator notices an unresponsive store first; PD needs 10 s or
+more.
 """
 
 from __future__ import annotations
@@ -42,8 +42,10 @@ _LATEST = 3
 
 
 def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
-    """Add to a phase how it recovered, if a store did not answer, or an operation failed for another reason than a
-    conflict with another transaction or an exception in a scenario's own code."""
+    """Add recovery statistics to a phase's summary if a store stopped responding or operations failed.
+
+    Transaction conflicts and exceptions in a scenario's code do not count as failures here.
+    """
     if mistakes_among(summary.problems):
         return summary
     harmless = sum(
@@ -62,7 +64,7 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
 
 
 def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
-    """Add the schema changes that the diagnosis has found, unless a worker has added them already."""
+    """Return the events in time order, plus the DDL jobs that the diagnosis found, without duplicates."""
     found = list(events)
     for counters in filter(None, (counters_of(phase.diagnosis) for phase in phases if phase.diagnosis)):
         for job in counters.ddl_jobs:
@@ -73,8 +75,7 @@ def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> 
 
 
 class EventLog(Observers):
-    """Collects the events of a job. It is also an observer of the job: it passes on what it is told, and adds the
-    latest events to the progress."""
+    """Collects the cluster events of a job. It wraps an observer, and adds the latest events to progress updates."""
 
     def __init__(self, observer: Observer, wall_ns: Callable[[], int] = time.time_ns) -> None:
         super().__init__(observer)
@@ -85,7 +86,7 @@ class EventLog(Observers):
 
     @property
     def events(self) -> tuple[ClusterEvent, ...]:
-        """All events in the order of time."""
+        """All events in chronological order."""
         return tuple(sorted(self._events, key=lambda event: event.wall_ns))
 
     def add(self, events: Iterable[ClusterEvent]) -> None:
@@ -95,7 +96,7 @@ class EventLog(Observers):
             self._latest.append(event)
 
     def progress(self, progress: Progress) -> None:
-        """A window ended: compare the stores that do not answer with those before."""
+        """Record an event for each store that has stopped or resumed responding, and forward the progress update."""
         lost = {store.store_id: store for store in progress.lost_stores}
         now_ns = self._wall_ns()
         for store_id, store in lost.items():
@@ -114,7 +115,8 @@ class EventLog(Observers):
 def recorded_events(
     observer: Observer, endpoints: Sequence[str] = (), tls: TlsFiles | None = None
 ) -> Iterator[EventLog]:
-    """Record events while the block runs. Without the addresses of PD, only the load generator's own are recorded."""
+    """Record cluster events within the context. Without PD endpoints, only store outages seen by clients are
+    recorded."""
     log = EventLog(observer)
     if not endpoints:
         yield log
@@ -125,7 +127,7 @@ def recorded_events(
     try:
         yield log
     finally:
-        ended.set()  # a request to a PD that does not answer may still run; nobody waits for it
+        ended.set()  # do not join the thread, which may be waiting for an unresponsive PD
 
 
 def _ask_regularly(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ended: threading.Event) -> None:
@@ -142,7 +144,7 @@ def _ask_regularly(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog
         try:
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
-            elif turn % 2 or changes.has_many_regions:  # the stores first, because they tell the number of Regions
+            elif turn % 2 or changes.has_many_regions:  # stores first, because they give the Region count
                 log.add(changes.of_stores(stores_of(pd.get("/stores")), time.time_ns()))
             else:
                 log.add(changes.of_regions(regions_of(pd.get("/regions")), time.time_ns()))
@@ -154,7 +156,7 @@ def _ask_regularly(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog
 
 
 class Changes:
-    """Compares the answers of PD, and returns the differences as events. The first answers yield none."""
+    """Turns the differences between successive PD responses into cluster events."""
 
     def __init__(self) -> None:
         self.max_replicas: int | None = None
@@ -169,14 +171,14 @@ class Changes:
         return sum(store.leaders for store in (self._stores or {}).values()) > MANY_REGIONS
 
     def of_pd(self, problem: str, now_ns: int) -> list[ClusterEvent]:
-        """PD answered, or did not for this reason."""
+        """Return an event if PD has stopped or resumed responding. ``problem`` is the last poll's error, or empty."""
         before, self._pd_problem = self._pd_problem, problem
         if bool(before) == bool(problem):
             return []
         return [ClusterEvent(now_ns, "pd", problem or PD_ANSWERS)]
 
     def of_stores(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
-        """Compare the stores with those before."""
+        """Return events for the stores that have joined, left or changed state since the last poll."""
         before, had_many = self._stores, self.has_many_regions
         self._stores = now = {store.id: store for store in stores}
         events = []
@@ -200,7 +202,7 @@ class Changes:
         ]
 
     def of_regions(self, regions: Iterable[RegionFacts], now_ns: int) -> list[ClusterEvent]:
-        """Compare the Regions with those before."""
+        """Return events for the splits, merges, leader changes and replica moves since the last poll."""
         before, now = self._regions, {region.id: region for region in regions}
         self._regions = now
         events = self._replicas(now, now_ns)
@@ -224,7 +226,7 @@ class Changes:
         return events + _peers(added, "added to", now_ns) + _peers(removed, "removed from", now_ns)
 
     def _replicas(self, regions: dict[int, RegionFacts], now_ns: int) -> list[ClusterEvent]:
-        """Return an event if replicas are missing for the first time, or complete again."""
+        """Return an event when Regions become under-replicated, or fully replicated again."""
         up = {store.id for store in (self._stores or {}).values() if store.up}
         before, self._incomplete = self._incomplete, 0
         for region in regions.values():
@@ -243,7 +245,7 @@ class Changes:
 
 
 def _leaders(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEvent]:
-    """One event for each pair of stores."""
+    """Return leader transfer events, one for each pair of old and new store."""
     events = []
     for (old, new), count in Counter(moves.values()).items():
         region_id = _only([region_id for region_id, move in moves.items() if move == (old, new)])
@@ -254,7 +256,7 @@ def _leaders(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEven
 
 
 def _peers(changed: Sequence[tuple[int, int]], what: str, now_ns: int) -> list[ClusterEvent]:
-    """One event for each store."""
+    """Return events for added or removed replicas, one for each store."""
     events = []
     for store_id, count in Counter(store_id for _, store_id in changed).items():
         region_id = _only([region_id for region_id, store in changed if store == store_id])
@@ -264,6 +266,6 @@ def _peers(changed: Sequence[tuple[int, int]], what: str, now_ns: int) -> list[C
 
 
 def _only(ids: Iterable[int]) -> int:
-    """The id if there is only one, otherwise 0."""
+    """Return the id if there is exactly one, and otherwise 0."""
     ids = list(ids)
     return ids[0] if len(ids) == 1 else 0

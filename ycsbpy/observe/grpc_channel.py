@@ -1,4 +1,4 @@
-"""gRPC channels to PD and stores, for single questions."""
+"""Opens gRPC channels to PD and stores for one-off requests."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def open_channel(endpoint: str, tls: TlsFiles | None) -> grpc.Channel:
 
 
 def call_problem(error: Any, timeout_s: float, *, tls: bool) -> str:
-    """Why a gRPC call failed, in a few words."""
+    """Return a short explanation of a failed gRPC call."""
     code, details = error.code().name, error.details() or ""
     if code == "DEADLINE_EXCEEDED":
         return f"no response within {timeout_s:.3g} s"

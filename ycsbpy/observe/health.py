@@ -34,7 +34,7 @@ MIN_REGIONS_TO_SHARE = 5
 SHOWN = 5
 HALTED = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
-"""Stores send PD a heartbeat every 10 s, and PD calls them Up until it has missed two."""
+"""The age at which a heartbeat counts as late. Stores send one every 10 s, and stay Up until they have missed two."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Spread:
-    """The smallest and largest value among the stores, and their difference as a share of the mean."""
+    """The minimum and maximum of a value across the stores. ``share`` is their difference as a fraction of the mean."""
 
     smallest: float
     largest: float
@@ -67,8 +67,9 @@ class Spread:
 class LeaderReads:
     """The result of reading one key of each Region through its leader.
 
-    ``read`` Regions answered; ``without_key`` Regions hold no key that TiKV accepts (API V2), so their leaders were not
-    asked. ``silent`` maps stores that did not answer to the reason, ``refused`` does the same for Regions.
+    ``read`` counts the Regions that responded. ``without_key`` counts those skipped because they contain no valid key
+    (API V2). ``silent`` maps each unresponsive store to its error, and ``refused`` maps each Region that rejected the
+    read to its error.
     """
 
     read: int
@@ -95,7 +96,7 @@ class Verdict:
         return not self.findings
 
     def to_json(self) -> dict[str, Any]:
-        """For ``--json``."""
+        """Return the verdict in the format of ``--json``."""
         return {
             "good": self.good,
             "findings": [
@@ -139,7 +140,7 @@ def replication(snapshot: Snapshot) -> Verdict:
 
 
 def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verdict:
-    """Add the results of the reads to a verdict."""
+    """Return the verdict with findings for the stores and Region leaders that failed a test read."""
     findings = list(verdict.findings)
     for store_id, problem in sorted(reads.silent.items()):
         address = snapshot.stores[store_id].address
@@ -161,7 +162,7 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
 
 
 def _without_replicas(snapshot: Snapshot, store_ids: Collection[int]) -> set[int]:
-    """Those of the stores that hold no replica."""
+    """Return the ids in ``store_ids`` of the stores that hold no replica."""
     remaining = set(store_ids)
     for region in snapshot.regions:
         if not remaining:
@@ -240,7 +241,7 @@ def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
 
 
 def _regions(ids: Sequence[int]) -> str:
-    """``Region 7``, or ``12 Regions (7, 8, 9, 10, 11, …)``."""
+    """Format Region ids as ``Region 7``, or ``12 Regions (7, 8, 9, 10, 11, …)``."""
     if len(ids) == 1:
         return f"Region {ids[0]}"
     return f"{len(ids)} Regions ({', '.join(map(str, ids[:SHOWN]))}{', …' if len(ids) > SHOWN else ''})"
@@ -278,7 +279,7 @@ def _region_problems_of(region: RegionFacts, snapshot: Snapshot) -> Iterator[tup
 
 
 def _repair_hints(snapshot: Snapshot) -> Iterator[str]:
-    """Why PD has not repaired the problems yet."""
+    """Yield possible reasons why PD has not repaired the replication yet."""
     up = [store for store in snapshot.tikv_stores if store.up]
     if len(up) < snapshot.max_replicas:
         have = f"{counted(len(up), 'store')} Up, and max-replicas is {snapshot.max_replicas}"
@@ -312,8 +313,11 @@ def _key(key: bytes) -> str:
 
 
 def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: float | None = None) -> Verdict:
-    """Check that PD has spread the Regions. Each of ``new_stores`` must hold some. ``tolerance`` is the largest allowed
-    difference of Region counts between stores, as a share of their mean."""
+    """Check that PD has balanced the Regions across the stores.
+
+    Each of ``new_stores`` must hold some Regions. ``tolerance`` is the maximum difference between the stores' Region
+    counts, as a fraction of their mean.
+    """
     base = replication(snapshot)
     stores = [store for store in snapshot.tikv_stores if store.up]
     spreads = {
@@ -349,7 +353,7 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
 
 
 def _reason_for_empty_stores(snapshot: Snapshot) -> str:
-    """Why PD may be right to leave a store without Regions; empty if each store should have some."""
+    """Return why PD may legitimately leave a store without Regions, or an empty string."""
     if all(store.regions < MIN_REGIONS_TO_SHARE for store in snapshot.tikv_stores):
         return "there are too few Regions for all stores"
     if snapshot.rules and all(rule.constraints for rule in snapshot.rules):
@@ -370,7 +374,7 @@ def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iter
 
 
 def _scheduling_off(snapshot: Snapshot) -> Iterator[str]:
-    """Why PD may not move Regions. Then it proves nothing that none moves."""
+    """Yield the settings that stop PD from moving Regions. With any of them, an idle PD does not imply balance."""
     if "balance-region-scheduler" not in snapshot.schedulers:
         yield "PD does not balance Regions, because balance-region-scheduler was removed or paused"
     if not int(snapshot.schedule.get("region-schedule-limit", 1)):

@@ -42,15 +42,15 @@ if TYPE_CHECKING:
 __all__ = ["read_regions"]
 
 WITHIN_S = 20.0
-"""Time limit for the reads of one group of Regions."""
+"""The timeout for reading one group of Regions."""
 GROUP = 20_000
-"""A large cluster is read in groups of so many adjacent Regions, which bounds the memory and the cost of a retry."""
+"""The number of adjacent Regions that are read as a group. This bounds the memory and the cost of a retry."""
 RETRY_S = 5.0
 """How long Regions that split or change leaders are retried."""
 PAUSE_S = 0.3
 BATCH = 256
 FIRST_KEYS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
-"""The first key of each kind in a cluster with API V2: raw and transactional data, and TiDB's metadata and tables."""
+"""The first key of each key space with API V2: raw data, transactional data, and TiDB's metadata and tables."""
 API_MISMATCH = re.compile(r"api version in request does not match|ApiVersionNotMatched", re.IGNORECASE)
 
 
@@ -63,8 +63,11 @@ def read_regions(
     retry_s: float = RETRY_S,
     notify: Callable[[str], None] = lambda _line: None,
 ) -> LeaderReads:
-    """Read a key of each Region. ``look`` takes a new snapshot of a key range, for retries. A silent store ends the
-    reads after the current group. Raises ``ClusterError`` if PD does not answer."""
+    """Read one key of each Region through its leader.
+
+    ``look`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after the current
+    group. Raises ``ClusterError`` if PD does not respond.
+    """
     reader, regions = _Reader(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
     while not reader.silent and (group := tuple(islice(regions, GROUP))):
@@ -79,8 +82,7 @@ def read_regions(
 
 
 class _Reader:
-    """Collects results. ``silent`` maps stores that do not answer, ``refused`` maps Regions that were not read, to the
-    reason."""
+    """Reads a key of each Region, and collects the errors by store (``silent``) and by Region (``refused``)."""
 
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls
@@ -93,7 +95,7 @@ class _Reader:
     def read_with_retries(
         self, snapshot: Snapshot, look: Callable[[], Snapshot], within_s: float, retry_s: float
     ) -> float:
-        """Read a new group of Regions. Return the seconds that this took, without the time that PD needed."""
+        """Read a group of Regions, retrying rejected reads. Return the elapsed seconds, excluding PD requests."""
         self.answered, seconds, deadline = set(), 0.0, math.inf
         while True:
             began = time.monotonic()
@@ -127,7 +129,7 @@ class _Reader:
             self.read(snapshot, seconds)
 
     def _by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
-        """For each store with voters: the Regions that it leads, with a key of each."""
+        """Group the unread Regions, each with a key to read, by leader. Every store with a voter gets an entry."""
         voters = {peer.store_id for region in snapshot.regions for peer in region.peers if peer.role == "Voter"}
         wanted: dict[int, list[tuple[RegionFacts, bytes]]] = {
             store_id: [] for store_id in voters if store_id in snapshot.stores
@@ -152,7 +154,7 @@ class _Reader:
             self._api = kvrpcpb.V2
 
     def _key_in(self, region: RegionFacts) -> bytes | None:
-        """A key in a Region that TiKV accepts; ``None`` if the Region has none."""
+        """Return a key in the Region that is valid for TiKV's API version, or ``None`` if there is none."""
         if self._api == kvrpcpb.V1:
             return region.start or b"\0"
         try:
@@ -167,8 +169,7 @@ class _Reader:
 
 
 class _StoreReads:
-    """All reads of one store. ``outcomes`` maps each Region to the reason why it was not read, or to an empty
-    string."""
+    """Sends all reads for one store on one stream. ``outcomes`` maps each Region to its error, or an empty string."""
 
     def __init__(self, store_id: int, wanted: Sequence[tuple[RegionFacts, bytes]], api: kvrpcpb.APIVersion) -> None:
         self.store_id = store_id
@@ -180,7 +181,7 @@ class _StoreReads:
         self._done = threading.Event()
 
     def run(self, channel: grpc.Channel, seconds: float, tls: TlsFiles | None) -> None:
-        """Send the reads and collect the answers within ``seconds``."""
+        """Send the reads and collect the responses within ``seconds``."""
         method: Any = channel.stream_stream(
             "/tikvpb.Tikv/BatchCommands",
             request_serializer=lambda message: message.SerializeToString(),
@@ -217,7 +218,7 @@ class _StoreReads:
                 requests=[self._read(region, key) for region, key in group],
                 request_ids=[region.id for region, _ in group],
             )
-        self._done.wait()  # keep the request stream open: closing it would end the answers
+        self._done.wait()  # keep the request stream open: closing it would end the responses
 
     def _read(self, region: RegionFacts, key: bytes) -> tikvpb.BatchCommandsRequest.Request:
         peer_id = next((peer.id for peer in region.peers if peer.store_id == self.store_id), 0)
@@ -233,7 +234,7 @@ class _StoreReads:
 
 
 def _problem(answer: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
-    """Why a read failed; empty if it succeeded."""
+    """Return the error message of a read response, or an empty string on success."""
     if answer.HasField("region_error"):
         kinds = [
             field.name.replace("_", " ") for field, _ in answer.region_error.ListFields() if field.name != "message"

@@ -1,4 +1,4 @@
-"""A long sequence of objects that is stored as compressed pages. As an object, a Region takes about 1 kB."""
+"""Stores a long sequence of objects as compressed pages to save memory. A Region object takes about 1 kB."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Item = TypeVar("Item")
 
 
 class Page(NamedTuple):
-    """Compressed rows. A row consists of built-in values."""
+    """A compressed list of rows. Rows may contain only built-in types."""
 
     length: int
     data: bytes
@@ -32,7 +32,7 @@ def _rows(page: Page) -> Any:
 
 @dataclass(frozen=True)
 class PackedSequence(Sequence[Item]):
-    """Builds each item from its row when the item is read."""
+    """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
     pages: tuple[Page, ...] = field(repr=False)
     build: Callable[[Any], Item]

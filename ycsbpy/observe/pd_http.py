@@ -28,7 +28,7 @@ __all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
 
 TIMEOUT_S = 5.0
 SERVER_ERROR = 500
-"""From this status on, another member of PD may still answer: the first may be cut off from PD's leader."""
+"""The lowest HTTP status at which a GET is retried on another PD member. The first may be cut off from the leader."""
 Answer = TypeVar("Answer")
 Other = TypeVar("Other")
 
@@ -50,7 +50,7 @@ class StoreView:
 
 
 def answer_or(ask: Callable[[], Answer], otherwise: Other) -> Answer | Other:
-    """Return PD's answer, or ``otherwise`` if it has none, for example before the first store has joined."""
+    """Return the result of a PD request, or ``otherwise`` if it fails, as it does before the first store has joined."""
     try:
         return ask()
     except ClusterError:
@@ -58,8 +58,11 @@ def answer_or(ask: Callable[[], Answer], otherwise: Other) -> Answer | Other:
 
 
 class PdHttp:
-    """A client for the PD at these addresses (host:port). The first that answers is used, and is asked first from then
-    on. All errors are ``ClusterError``, also for invalid certificates. ``date`` is PD's time at its last answer."""
+    """An HTTP client for the PD members at the given addresses (host:port).
+
+    The first member that responds is preferred from then on. All errors are ``ClusterError``, including invalid
+    certificates. ``date`` is PD's time in its last response.
+    """
 
     def __init__(self, endpoints: Sequence[str], timeout_s: float = TIMEOUT_S, tls: TlsFiles | None = None) -> None:
         self._endpoints = list(endpoints)
@@ -72,11 +75,11 @@ class PdHttp:
 
     @property
     def address(self) -> str:
-        """That of the member which is asked first."""
+        """The address of the preferred PD member."""
         return self._endpoints[0]
 
     def stored(self, prefix: str) -> dict[str, str]:
-        """The keys with this prefix in PD's etcd, where the other parts of a cluster register. It only reads."""
+        """Read the keys and values with this prefix from PD's etcd, where other cluster components register."""
         bounds = {"key": prefix, "range_end": prefix[:-1] + chr(ord(prefix[-1]) + 1)}
         body = {name: b64encode(key.encode()).decode() for name, key in bounds.items()}
         answer = self._ask("POST", "/kv/range", body, root="/v3")
@@ -87,19 +90,19 @@ class PdHttp:
             raise ClusterError("PD sent an unexpected response: /v3/kv/range") from None
 
     def healthy(self) -> bool:
-        """Whether a PD answers and has a leader."""
+        """Return whether PD responds and has a leader."""
         try:
             return bool((self._ask("GET", "/members") or {}).get("leader"))
         except ClusterError:
             return False
 
     def stores(self) -> list[StoreView]:
-        """All stores except Tombstone ones."""
+        """Fetch all stores except Tombstone ones."""
         answer = self._ask("GET", "/stores")
         return [_view(store) for store in answer.get("stores") or []]
 
     def store(self, store_id: int) -> StoreView:
-        """A store in any state, also Tombstone. Raises ``ClusterError`` if PD does not know it."""
+        """Fetch a store in any state, including Tombstone. Raises ``ClusterError`` for an unknown store."""
         return _view(self._ask("GET", f"/store/{store_id}"))
 
     def delete_store(self, store_id: int) -> None:
@@ -107,7 +110,7 @@ class PdHttp:
         self._ask("DELETE", f"/store/{store_id}")
 
     def leaderless(self) -> int:
-        """The number of Regions without a leader, according to PD; 1 while there is no Region."""
+        """Count the Regions without a leader. Return 1 if the cluster has no Region yet."""
         answer = self._ask("GET", "/regions")
         regions = answer.get("regions") or []
         return sum(not (region.get("leader") or {}).get("store_id") for region in regions) if regions else 1
@@ -137,7 +140,7 @@ class PdHttp:
                 try:
                     with error:
                         text = _value(error.read())
-                except (OSError, HTTPException):  # the connection was lost before the end of the answer
+                except (OSError, HTTPException):  # the connection was lost during the response
                     text = ""
                 answered = ClusterError(f"PD at {endpoint}: {_line(text) or f'status {error.code}'}")
                 if method != "GET" or error.code < SERVER_ERROR:
@@ -152,7 +155,7 @@ class PdHttp:
 
 
 def ssl_context(tls: TlsFiles) -> ssl.SSLContext:
-    """The context for HTTPS to the cluster. Raises ``ClusterError`` if the files cannot be used."""
+    """Create the SSL context for HTTPS to the cluster. Raises ``ClusterError`` if the TLS files are unusable."""
     try:
         context = ssl.create_default_context(cafile=tls.ca)
         # Accept the same certificates as gRPC and the native engine. Python's strict mode, the default since 3.13,

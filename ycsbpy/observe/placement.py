@@ -1,7 +1,7 @@
-"""PD's placement rules, and the check that replicas are as isolated as the rules demand.
+"""Reads PD's placement rules, and checks that replicas are as isolated as the rules require.
 
-PD knows whether each Region has the replicas of its rules (``/regions/replicated``). That answer ignores the isolation
-level, which PD applies only when it adds a replica. So isolation is checked here.
+PD reports whether each Region satisfies its rules (``/regions/replicated``). That result ignores the isolation level,
+which PD applies only when it adds a replica. So isolation is checked here.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ __all__ = ["Rule", "common_voters", "read_rules", "rules_by_range"]
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """How many replicas of which role the Regions in a range have, and on which stores."""
+    """A PD placement rule: the number, role and allowed stores of the replicas in a key range."""
 
     count: int
     role: str = "voter"
@@ -27,19 +27,19 @@ class Rule:
     end: bytes = b""
     group: str = "pd"
     overrides: bool = False
-    """Whether it replaces the earlier rules of its group."""
+    """Whether this rule replaces the earlier rules of its group."""
     overrides_groups: bool = False
     constraints: tuple[tuple[str, str, tuple[str, ...]], ...] = ()
     """Conditions for the labels of stores: key, operator and values."""
     isolation: tuple[str, ...] = ()
-    """The location labels down to the isolation level. No two replicas may agree in all of them."""
+    """The location labels down to the isolation level. Any two replicas must differ in at least one of them."""
 
     @property
     def is_for_tiflash(self) -> bool:
         return any(key == "engine" and operator == "in" for key, operator, _ in self.constraints)
 
     def isolation_problem(self, replicas: Iterable[tuple[str, Mapping[str, str]]]) -> str:
-        """Why replicas, each a role and the labels of its store, are not isolated; empty if they are."""
+        """Describe how replicas, given as (role, store labels), violate the isolation level; empty if they do not."""
         places = [
             tuple(labels.get(key, "") for key in self.isolation)
             for role, labels in replicas
@@ -59,8 +59,11 @@ class Rule:
 
 
 def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
-    """The rules for TiKV's stores. If one has an isolation level, they are in the order in which PD applies them. If
-    placement rules are off, this is the one rule that PD's settings amount to."""
+    """Fetch the placement rules for TiKV stores.
+
+    If any rule has an isolation level, the rules are sorted in PD's order of application. If placement rules are
+    disabled, return one rule that is equivalent to PD's replication settings.
+    """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":
         isolation = _down_to(settings.get("isolation-level"), str(settings.get("location-labels", "")).split(","))
@@ -77,13 +80,13 @@ def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
 
 
 def common_voters(rules: Sequence[Rule]) -> int:
-    """The number of voters of every Region; 0 if that number does not describe all their replicas."""
+    """Return the number of voters that every Region needs, or 0 if the rules do not reduce to one such number."""
     special = any(rule.start or rule.end or rule.overrides or rule.role == "learner" for rule in rules)
     return 0 if special or len({rule.group for rule in rules}) > 1 else sum(rule.count for rule in rules)
 
 
 def rules_by_range(rules: Sequence[Rule]) -> Iterator[tuple[bytes, list[Rule]]]:
-    """Each key at which the rules change, in order, with the rules that apply from there on."""
+    """Yield each key at which the applicable rules change, in order, with the rules that apply from that key."""
     for key in sorted({b"", *(rule.start for rule in rules), *(rule.end for rule in rules)}):
         applied: list[Rule] = []
         for rule in rules:
@@ -115,7 +118,8 @@ def _rule(shape: Any, *, overrides_groups: bool) -> Rule:
 
 
 def _down_to(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
-    """Like PD, this takes an unknown level as the first one, and ignores the case of a label's key."""
+    """Return the location labels down to the isolation level, in lower case. As in PD, an unknown level is the
+    first."""
     if not level:
         return ()
     return tuple(label.lower() for label in labels[: labels.index(level) + 1 if level in labels else 1] if label)

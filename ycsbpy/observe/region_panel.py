@@ -27,8 +27,7 @@ TOGETHER_S = 15.0
 
 
 def region_panel(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
-    """Tiles, charts, the table of stores and the events; a note if there is no sample yet. The panels in ``above`` are
-    shown above those of the Regions."""
+    """Render the Region panel as HTML: totals, charts, stores and events. The charts in ``above`` come first."""
     samples = timeline.samples
     if not samples:
         return '<p class="soft">PD has not responded yet.</p>'
@@ -47,7 +46,7 @@ def region_panel(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
 
 
 def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
-    """Charts of Regions and leaders per store over time; empty if nothing has changed yet."""
+    """Render the charts of Regions and leaders per store as HTML; empty if nothing has changed yet."""
     samples = timeline.samples
     begin_s = samples[0].at_s if samples else 0.0  # PD was not running before the first sample
     end_s = max([samples[-1].at_s if samples else 0.0, *(event.at_s for event in timeline.events)])
@@ -60,12 +59,12 @@ def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
 
 
 def regions_panel(timeline: Timeline) -> Panel:
-    """The number of Region replicas on each store over time."""
+    """Return a chart of the Region replicas on each store over time."""
     return _panel(timeline, "Region replicas per store", lambda store: store.regions)
 
 
 def leaders_panel(timeline: Timeline) -> Panel:
-    """The number of Region leaders on each store over time."""
+    """Return a chart of the Region leaders on each store over time."""
     return _panel(timeline, "Leaders per store", lambda store: store.leaders)
 
 
@@ -86,7 +85,7 @@ def _panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -
 
 
 def marks(timeline: Timeline) -> list[Mark]:
-    """Marks for the timeline's events. Stores that joined are labelled on the chart, with one label per group."""
+    """Return chart markers for the timeline's events. Stores that joined together share one label."""
     result: list[Mark] = []
     joined: list[tuple[float, str]] = []
     for event in timeline.events:
@@ -104,7 +103,7 @@ def marks(timeline: Timeline) -> list[Mark]:
 
 
 def _colours(timeline: Timeline) -> dict[int, int]:
-    """The colour of each store, by order of the ids, so that all charts of a timeline use the same colours."""
+    """Assign each store a colour by id order, so that all charts of a timeline use the same colours."""
     ids = {store.id for sample in timeline.samples for store in sample.stores}
     return {store: index for index, store in enumerate(sorted(ids))}
 
@@ -131,7 +130,7 @@ def _store(store: StoreFacts, colour: int) -> str:
 
 
 def events(timeline: Timeline) -> str:
-    """The list of events in order of time."""
+    """Render the timeline's events as an HTML list."""
     if not timeline.events:
         return '<h3>Events</h3>\n<p class="soft">No split, no new store and no moved Region yet.</p>'
     entries = ((clock(event.at_s), escape(event.text)) for event in timeline.events)

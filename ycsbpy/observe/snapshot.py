@@ -35,7 +35,7 @@ __all__ = [
 ]
 
 PAGE = 5000
-"""The Regions in one response. PD allows 10,240."""
+"""The number of Regions to request at a time. PD allows 10,240."""
 MAX_UNPACKED = 50_000
 MAX_REREADS = 20
 
@@ -56,7 +56,7 @@ class StoreFacts:
     tiflash: bool = False
     """Whether this is a TiFlash store. It holds only learners, which do not count as replicas."""
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """With keys in lower case."""
+    """The store's labels, with keys in lower case."""
     _has_sent_heartbeat: bool = field(default=True, compare=False, repr=False, kw_only=True)
     _weight: float = field(default=1.0, compare=False, repr=False, kw_only=True)
 
@@ -73,16 +73,22 @@ class StoreFacts:
 
     @property
     def _is_scored_by_free_space(self) -> bool:
-        """With enough space, PD's formulas multiply the size by at most 257. A lack of space adds millions."""
+        """Whether PD scores the store by its free disk space instead of its data size.
+
+        With enough space, PD's formulas multiply the size by at most 257. A lack of space adds millions.
+        """
         return self.score * self._weight > 1000 * (self.size_mib + 1)
 
     def _has_changed_state(self, before: StoreFacts) -> bool:
-        """PD reports a new store as Down until its first heartbeat. Coming up is then only a part of joining."""
+        """Return whether the store's state has changed, ignoring a new store's first change from Down to Up.
+
+        PD reports a new store as Down until its first heartbeat.
+        """
         is_first_start = before.state == "Down" and not before._has_sent_heartbeat and self.up
         return self.state != before.state and not is_first_start
 
     def to_json(self) -> dict[str, Any]:
-        """The fields that appear in reports and on the dashboard."""
+        """Return the fields that appear in reports and on the dashboard."""
         shape = asdict(self)
         del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["_has_sent_heartbeat"], shape["_weight"]
         return shape
@@ -96,7 +102,7 @@ class PeerFacts:
     store_id: int
     role: str = "Voter"
     witness: bool = False
-    """Whether it votes but stores no data."""
+    """Whether the replica votes but stores no data."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +131,7 @@ class Snapshot:
 
     stores: Mapping[int, StoreFacts]
     regions: Sequence[RegionFacts]
-    """A tuple, or for more than 50,000 Regions a compressed sequence."""
+    """All Regions: a tuple, or a compressed sequence if there are more than 50,000."""
     operators: tuple[str, ...] = ()
     schedulers: tuple[str, ...] = ()
     schedule: Mapping[str, Any] = field(default_factory=dict)
@@ -136,7 +142,7 @@ class Snapshot:
     """Whether all Regions fit the rules according to PD: REPLICATED, INPROGRESS or PENDING. It is empty if the rules
     only ask for a number of voters."""
     replication: Mapping[str, Any] = field(default_factory=dict)
-    """PD's settings for replicas."""
+    """PD's replication settings."""
 
     @property
     def tikv_stores(self) -> tuple[StoreFacts, ...]:
@@ -144,13 +150,13 @@ class Snapshot:
         return tuple(store for store in self.stores.values() if not store.tiflash and store.state != "Tombstone")
 
     def fingerprint(self) -> frozenset[tuple[int, int, int, int]]:
-        """A value that changes whenever a Region splits, moves or gets another leader."""
+        """Return a value that changes whenever a Region splits, moves or changes its leader."""
         return frozenset((region.id, region.conf_ver, region.version, region.leader) for region in self.regions)
 
 
 @contextmanager
 def _reading_answers() -> Iterator[None]:
-    """Raise ``ClusterError`` if an answer of PD has an unexpected format."""
+    """Convert errors from parsing a malformed PD response into ``ClusterError``."""
     try:
         yield
     except (AttributeError, KeyError, TypeError, ValueError) as error:
@@ -159,8 +165,10 @@ def _reading_answers() -> Iterator[None]:
 
 @_reading_answers()
 def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: None) -> Snapshot:
-    """Query PD. Raises ``ClusterError`` if PD does not answer or its answer cannot be read. ``notify`` receives the
-    progress on a large cluster."""
+    """Fetch a snapshot of the cluster from PD. ``notify`` receives progress messages on a large cluster.
+
+    Raises ``ClusterError`` if PD does not respond, or its response is malformed.
+    """
     rules = read_rules(pd)
     voters = common_voters(rules)
     is_plain = voters and all(rule.role == "voter" and not rule.constraints for rule in rules)
@@ -180,7 +188,7 @@ def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: N
 
 @_reading_answers()
 def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
-    """Query only the stores, the operators, and the Regions of a key range."""
+    """Fetch a partial snapshot: the stores, the operators, and the Regions of one key range."""
     return with_current_stores(pd, Snapshot({}, _scan_regions(pd, start, end, lambda _line: None)))
 
 
@@ -206,31 +214,33 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
 
 @_reading_answers()
 def with_current_stores(pd: PdHttp, snapshot: Snapshot) -> Snapshot:
-    """Query only the stores and operators again, which costs the same for any number of Regions."""
+    """Return the snapshot with refreshed stores and operators. The cost does not depend on the number of Regions."""
     stores = {store.id: store for store in stores_of(pd.get("/stores"), pd.date)}
     return replace(snapshot, stores=stores, operators=tuple(map(str, pd.get("/operators") or [])))
 
 
 @_reading_answers()
 def wanted_voters(pd: PdHttp) -> int:
-    """Ask PD how many voters each Region should have. The result is 0 if it differs between Regions. Raises
-    ``ClusterError`` if PD does not answer or its answer cannot be read.
+    """Fetch the number of voters that each Region should have, or 0 if it differs between Regions.
 
-    If placement rules are enabled, PD uses their counts and ignores its setting max-replicas.
+    If placement rules are enabled, PD uses their counts and ignores max-replicas. Raises ``ClusterError`` if PD does
+    not respond, or its response is malformed.
     """
     return common_voters(read_rules(pd))
 
 
 @_reading_answers()
 def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts, ...]:
-    """Parse PD's answer to ``/stores``, sorted by id. ``asked_at`` is PD's time of the answer. Raises ``ClusterError``
-    if the answer has an unexpected format."""
+    """Parse PD's ``/stores`` response into stores sorted by id.
+
+    ``asked_at`` is PD's time of the response. Raises ``ClusterError`` if the response is malformed.
+    """
     return tuple(sorted((_store(store, asked_at) for store in answer.get("stores") or []), key=lambda store: store.id))
 
 
 @_reading_answers()
 def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
-    """Parse PD's answer to ``/regions``. Raises ``ClusterError`` if the answer has an unexpected format."""
+    """Parse PD's ``/regions`` response. Raises ``ClusterError`` if it is malformed."""
     return tuple(_region(_region_row(shape)) for shape in answer.get("regions") or [])
 
 
@@ -256,7 +266,7 @@ def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
 
 
 def _region_row(shape: Any) -> tuple[Any, ...]:
-    """The fields of ``RegionFacts`` as built-in values, which can be packed."""
+    """Convert a Region's JSON into a tuple of the ``RegionFacts`` fields, for compressed storage."""
     epoch = shape.get("epoch") or {}
     return (
         int(shape["id"]),

@@ -1,4 +1,4 @@
-"""A list of values over time with a limited length, which covers the whole time evenly."""
+"""A time series that stays within a maximum length by downsampling evenly."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ class Thinned(list[_Value]):
         self._most = most
         self._added = 0
         self._step = 1
-        """Only values whose number is a multiple of this one stay."""
+        """The sampling stride: only every n-th value is kept."""
 
     def add(self, value: _Value) -> None:
-        """Add the newest value."""
+        """Append a value, and halve the resolution if the list has become too long."""
         if (self._added - 1) % self._step:
             self.pop()
         self.append(value)

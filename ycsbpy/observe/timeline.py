@@ -31,7 +31,7 @@ __all__ = ["Event", "Sample", "Sampling", "Timeline", "look"]
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
 REST_S = 10.0
-"""PD counts as done with balancing when it has moved nothing for this long."""
+"""Balancing counts as finished once PD has moved nothing for this long."""
 SPLIT_GAP_S = 5.0
 """Splits that follow each other within this time are one event."""
 
@@ -56,7 +56,7 @@ class Sample:
         return cls(at_s, stores, len(snapshot.regions), len(snapshot.operators))
 
     def to_json(self) -> dict[str, Any]:
-        """The format used in reports and by the dashboard."""
+        """Return the sample in the JSON format of reports and the dashboard."""
         return {
             "at_s": round(self.at_s, 3),
             "regions": self.regions,
@@ -88,13 +88,13 @@ def look(pd: PdHttp) -> Sample:
 
 
 class Timeline:
-    """Samples and events in order of time. One thread may add to it while others read."""
+    """The history of a cluster as samples and events. One thread may add to it while others read."""
 
     def __init__(self, now: Callable[[], float] = _now, wall: Callable[[], float] = time.time) -> None:
         self._now = now
         self._began = now()
         self.started_at = wall()
-        """Seconds since 1970."""
+        """The start of the timeline, in Unix seconds."""
         self._samples = Thinned[Sample](MAX_SAMPLES)
         self._events: list[Event] = []
         self._lock = threading.Lock()
@@ -114,7 +114,7 @@ class Timeline:
             return tuple(self._events)
 
     def now_s(self) -> float:
-        """Seconds since it began."""
+        """Return the seconds since the timeline began."""
         return self._now() - self._began
 
     def add(self, sample: Sample) -> None:
@@ -131,7 +131,7 @@ class Timeline:
             self._event(Event(self.now_s(), kind, text))
 
     def until(self, at_s: float) -> Timeline:
-        """A copy that ends at ``at_s``."""
+        """Return a copy of the timeline that ends at ``at_s``."""
         earlier = Timeline()
         earlier.started_at = self.started_at
         earlier._samples.extend(sample for sample in self.samples if sample.at_s <= at_s)
@@ -139,7 +139,7 @@ class Timeline:
         return earlier
 
     def to_json(self) -> dict[str, Any]:
-        """All samples and events."""
+        """Return all samples and events in JSON form."""
         return {
             "started_at": self.started_at,
             "samples": [sample.to_json() for sample in self.samples],
@@ -203,7 +203,8 @@ class Timeline:
 
 
 class Sampling:
-    """A thread that adds a sample every ``every_s`` seconds. If PD does not answer, it tries again."""
+    """A thread that polls PD every ``every_s`` seconds, and adds the samples to a timeline. Failed polls are
+    skipped."""
 
     def __init__(self, pd: PdHttp, timeline: Timeline, every_s: float = 1.0) -> None:
         self._pd = pd

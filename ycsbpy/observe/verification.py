@@ -37,7 +37,7 @@ __all__ = ["BALANCED_WITHIN_S", "REST_S", "STABLE_S", "verify_balance", "verify_
 BALANCED_WITHIN_S = 300.0
 STABLE_S = 10.0
 REST_S = 60.0
-"""If PD has moved nothing for this long, it has finished: it starts necessary moves within seconds."""
+"""The idle time after which PD counts as done with balancing. PD starts necessary moves within seconds."""
 
 
 def verify_replication(

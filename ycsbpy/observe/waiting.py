@@ -24,9 +24,9 @@ __all__ = ["VerificationResult", "wait_for"]
 
 LOOK_EVERY_S = 2.0
 BUSY_LOOK_EVERY_S = 15.0
-"""While PD runs operators, the Regions are needed only to show the progress."""
+"""The interval between full snapshots while PD runs operators. They then serve only to show progress."""
 PAUSE_PER_LOOK = 10
-"""The pause between two downloads of all Regions is at least this many times as long as one of them."""
+"""The minimum pause between two full snapshots, as a multiple of the time that one takes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,13 +71,13 @@ def wait_for(
     sleep: Callable[[float], object] = time.sleep,
     glance: Callable[[Snapshot], Snapshot] | None = None,
 ) -> VerificationResult:
-    """Repeat a check until it has passed and nothing has moved for ``stable_s``, or until ``timeout_s``.
+    """Repeat a check until it has passed and no Region has moved for ``stable_s``, or until ``timeout_s``.
 
-    The check runs at least once. It ends early if it fails while nothing has moved for ``rest_s`` and PD has no
-    operator. Raises ``ClusterError`` if PD does not answer at the timeout.
+    ``look`` fetches a full snapshot, and ``judge`` checks it, at least once. A failing check ends early if nothing has
+    moved for ``rest_s`` and PD has no operator. Raises ``ClusterError`` if PD does not respond at the timeout.
 
-    ``glance`` cheaply updates the stores and operators of a snapshot. With it, ``look`` is called rarely, and not at
-    all while the check passes and nothing moves. The result always comes from a look.
+    ``glance`` cheaply refreshes the stores and operators of a snapshot. If it is given, ``look`` is called rarely, and
+    not at all while the check passes and nothing moves. The result always comes from a full snapshot.
     """
     begun = moved_at = now()
     good_since: float | None = None
@@ -121,7 +121,7 @@ def wait_for(
 
 @dataclass(slots=True)
 class _Looks:
-    """Decides when a glance is enough."""
+    """Polls PD, choosing between a full snapshot and a cheap refresh of the stores and operators."""
 
     look: Callable[[], Snapshot]
     glance: Callable[[Snapshot], Snapshot] | None
@@ -131,7 +131,7 @@ class _Looks:
     counts: list[tuple[int, int]] | None = None
 
     def take(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
-        """Return the next snapshot, and whether all of it is new. Without ``last``, it is."""
+        """Return the next snapshot, and whether it is a full one. Passing ``None`` forces a full snapshot."""
         began = self.now()
         if self.glance is not None and last is not None:
             pause = max(BUSY_LOOK_EVERY_S if last.snapshot.operators else LOOK_EVERY_S, PAUSE_PER_LOOK * self.took_s)
@@ -145,7 +145,7 @@ class _Looks:
 
 
 def _fingerprint(snapshot: Snapshot) -> object:
-    """Changes whenever a Region splits, moves or gets another leader. Unlike ``Snapshot.fingerprint``, it is small."""
+    """Return a compact value that changes whenever a Region splits, moves or changes its leader."""
     hashes = array("q", (hash((each.id, each.conf_ver, each.version, each.leader)) for each in snapshot.regions))
     return hashes, _counts(snapshot)
 
