@@ -1,1 +1,1 @@
-"""The life of a table: creation, description, progress, extent, users and deletion (``docs/tables.md``)."""
+"""Manages benchmark tables and their metadata: creation, checkpoints, checks and deletion (``docs/tables.md``)."""

@@ -1,4 +1,4 @@
-"""Lets the database update its statistics of a table, once all parts of the load are complete."""
+"""Updates the database's table statistics once all parts of a load are complete."""
 
 from __future__ import annotations
 
@@ -21,12 +21,14 @@ if TYPE_CHECKING:
 __all__ = ["analyze"]
 
 _FIRST_S = 2.0
-"""The pause before the first line about the wait."""
+"""The delay before the first progress message while waiting for the statistics."""
 
 
 async def analyze(table: Table, config: Config, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
-    """Let the database update its statistics of the table. Call this after a load has stored its progress. Of several
-    load generators, the last one does the work."""
+    """Update the database's statistics for the table. Call this after the load's final checkpoint.
+
+    With several load generators, the last one to finish does the work.
+    """
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
@@ -37,7 +39,7 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
 
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
-    """Whether another part of this load is unfinished. Without notes that is unknown, so each shard does the work."""
+    """Return whether another part of this load is unfinished. Without checkpoints, assume that none is."""
     own = Part.of(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False

@@ -1,4 +1,4 @@
-"""Completes the properties of a command by the description of its table, and by the records that it has now."""
+"""Fills in a command's properties from the table's manifest and its current records."""
 
 from __future__ import annotations
 
@@ -27,11 +27,10 @@ _SAMPLE = 16
 
 
 async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Return the configuration with the properties that the table was loaded with. Raises ``PropertyError`` if the user
-    has set a value that contradicts the description.
+    """Return the configuration with the properties that the table was loaded with.
 
-    If go-ycsb drops a table and loads it anew, the old description stays. It is ignored then, because the records with
-    the user's keys are there, and the described records are not.
+    Raises ``PropertyError`` if a user's value contradicts the manifest. If go-ycsb drops and reloads a table, a stale
+    manifest remains. It is ignored if sample reads find the user's keys, but not the manifest's keys.
     """
     if table.description is None:
         config = await life_of(config).complete_without_manifest(table, config)
@@ -49,7 +48,7 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
 
 
 def as_planned(table: Table, config: Config) -> Config:
-    """Complete the configuration of ``--resume`` for a load that has stopped before it stored its manifest."""
+    """Restore the properties of a load that was interrupted before it stored its manifest, for ``--resume``."""
     note = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
     if note is None or not isinstance(config, ConfigWithWorkload):
         return config
@@ -61,7 +60,7 @@ def as_planned(table: Table, config: Config) -> Config:
 
 
 async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Complete the configuration. Records that were added after the load count if the user asks for them."""
+    """Apply the manifest to the configuration. An explicit ``recordcount`` may include records added after the load."""
     text, stored = table.notes.get(DESCRIPTION, ""), table.description
     if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
         return completed(config, text)
@@ -79,7 +78,7 @@ async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: 
 
 
 def _workload_for_keys(stored: Description, table: str) -> Workload:
-    """A workload that knows the keys of a described table, whatever the command asks for."""
+    """Return a workload that generates the keys described by the manifest, regardless of the command's settings."""
     names = (
         "profile",
         "keyprefix",

@@ -1,7 +1,7 @@
-"""Keeps a note of the records that runs have deleted. Only those may be missing.
+"""Tracks in the table's metadata which records runs have deleted. Only those records may be missing.
 
-Keys are hashed, so no later command could find that out. A run renews the note once a second. If it is killed, the
-records that are gone after the noted ones are in doubt.
+Keys are hashed, so a later command could not work this out. A run updates the entry once a second. If the run is
+killed, missing records beyond the recorded range are in doubt.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ __all__ = ["Deleted", "deleted_records", "deletes", "noting_deletes"]
 FORMAT = Format("note of deletes", key="format")
 
 _LIKELY_NOTES = 10
-"""After its last note, a run is unlikely to have deleted more than between so many notes."""
+"""A killed run has probably deleted at most this many update intervals' worth of records since its last update."""
 _MOST_IN_FLIGHT = 4096
 _LAST_S = 2.0
 
 
 def deletes(workload: Workload) -> bool:
-    """Whether a run of this workload deletes the oldest records."""
+    """Return whether a run of this workload deletes the oldest records."""
     if not isinstance(workload, CoreWorkload) or workload.native_source is None:
         return False
     return workload.settings.proportions[OpKind.DELETE] > 0
@@ -50,18 +50,18 @@ def deletes(workload: Workload) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Deleted:
-    """The numbers of the records that runs have deleted, and of those that killed runs may have deleted."""
+    """The ranges of record numbers that runs have deleted, and those that killed runs may have deleted."""
 
     done: tuple[range, ...] = ()
     doubtful: tuple[range, ...] = ()
     is_suspect: bool = False
-    """Whether more records are in doubt than the rate of a killed run explains."""
+    """Whether more records are missing than the delete rate of a killed run can explain."""
 
     def __bool__(self) -> bool:
         return bool(self.done or self.doubtful)
 
     def kept(self, records: range) -> list[range]:
-        """Those of the records that must exist."""
+        """Return the subranges of ``records`` that no run can have deleted."""
         parts, start = [], records.start
         for gone in _join_ranges((*self.done, *self.doubtful)):
             parts.append(range(start, min(gone.start, records.stop)))
@@ -72,7 +72,7 @@ class Deleted:
         return self.kept(range(start, MAX_COUNT + 1))[0].start
 
     def doubt(self, records: range = range(MAX_COUNT)) -> str:
-        """A line about those of the records that are in doubt; empty if none is."""
+        """Return a message that counts the ``records`` which a killed run may have deleted; empty if there are none."""
         count = sum(len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.doubtful)
         if not count:
             return ""
@@ -80,8 +80,11 @@ class Deleted:
 
 
 class _UnfinishedRun(NamedTuple):
-    """A run that has not noted its end. It has deleted the records before ``next``, and probably not more than
-    ``likely`` further ones. Its deletes end in any order, up to ``in_flight`` at a time."""
+    """The delete progress of a run that was killed or is still running.
+
+    The records before ``next`` are deleted, and probably at most ``likely`` more. Up to ``in_flight`` deletes were
+    pending, and may have completed in any order.
+    """
 
     next: int
     in_flight: int
@@ -93,8 +96,10 @@ def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
 
 
 async def deleted_records(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> Deleted:
-    """The records that runs have deleted, by the table's notes. A few reads check the notes, because another tool may
-    have loaded the records again."""
+    """Read from the table's metadata which records runs have deleted.
+
+    Sample reads confirm the result, because another tool may have reloaded the records.
+    """
     if table is None or (stored := table.note(DELETES, FORMAT)) is None:
         return Deleted()
     try:
@@ -112,7 +117,7 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
 
 
 def _parse_note(stored: dict[str, Any], table: Table) -> tuple[Deleted, _UnfinishedRun | None]:
-    if "done" not in stored:  # an earlier release; if its run was killed, the note about the command is still there
+    if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
         oldest = _parse_number(stored["oldest"])
         was_killed = any(user.numbers for name, user in users_of(table).items() if name not in table.written)
         killed_run = _UnfinishedRun(next=oldest, in_flight=GAP, likely=0) if was_killed else None
@@ -132,7 +137,7 @@ def _parse_number(value: object) -> int:
 
 
 async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedRun) -> int:
-    """The number after the last record that an unfinished run seems to have deleted."""
+    """Return the number after the last record that an unfinished run appears to have deleted."""
     records = records_of(workload)
     first = await first_existing(driver, workload, run.next, max(1, len(records)), is_far=True)
     if first is None:
@@ -146,13 +151,13 @@ async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run
 
 
 class _NoteWriter:
-    """Writes the note of one run, with what earlier runs have deleted."""
+    """Stores the ranges that this run and earlier runs have deleted in the table's metadata."""
 
     def __init__(self, table: Table, workload: CoreWorkload, before: Deleted, in_flight: int) -> None:
         self._table, self._workload, self._before, self._in_flight = table, workload, before, in_flight
         self._drawn = records_of(workload).start
         self._most_between_notes = 0
-        """The most records that the run has deleted between two notes."""
+        """The maximum number of records that the run has deleted between two metadata updates."""
 
     def _advance(self) -> None:
         drawn = max(self._drawn, next_to_delete(self._workload))
@@ -167,8 +172,8 @@ class _NoteWriter:
         await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
     async def end(self, driver: Driver | SyncDriver) -> None:
-        """Write the last note. The last records are read first, because deletes that were drawn may have failed, or not
-        have begun."""
+        """Store the final deleted range. The last records are read first, as their deletes may have failed or not
+        run."""
         self._advance()
         first, done = records_of(self._workload).start, self._drawn
         with suppress(ClusterError, TimeoutError):
@@ -187,7 +192,7 @@ class _NoteWriter:
         now = replace(self._before, done=_join_ranges((*self._before.done, loaded, inserted)))
         note = {
             **FORMAT.marker,
-            "oldest": end,  # all that earlier releases read
+            "oldest": end,  # the only key that earlier releases read
             "done": [[part.start, part.stop] for part in now.done],
             "doubtful": [[part.start, part.stop] for part in now.doubtful],
             "suspect": now.is_suspect,
@@ -200,7 +205,7 @@ class _NoteWriter:
 async def noting_deletes(
     job: Work, driver: Driver | SyncDriver, table: Table, workload: Workload
 ) -> AsyncIterator[None]:
-    """Keep the note while the block runs, if the job deletes records."""
+    """Record the run's deletes in the table's metadata once a second, for the duration of the context."""
     if job.command != "run" or not isinstance(workload, CoreWorkload) or not deletes(workload) or not table.keeps_notes:
         yield
         return

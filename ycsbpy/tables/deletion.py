@@ -1,7 +1,7 @@
-"""Deletes one table with its notes, and only what a benchmark wrote.
+"""Drops a table and its metadata, deleting only data that a benchmark wrote.
 
-In many databases, the keys of the table ``a`` are those that begin with ``a:``. So do those of go-ycsb's table ``a:b``,
-and perhaps those of an application. Therefore a key is deleted only if it also looks like one of the table.
+In many databases, the keys of the table ``a`` start with ``a:``. So do the keys of go-ycsb's table ``a:b``, and perhaps
+an application's keys. A key is therefore deleted only if it also looks like a record of the table.
 """
 
 from __future__ import annotations
@@ -40,9 +40,12 @@ _LOOK_S = 5.0
 
 @dataclass(slots=True)
 class Dropped:
-    """The result of ``drop``. ``kept`` keys begin like those of the table, but seem to belong to somebody else;
-    ``example`` is the first one. A database that drops a table in one step does not count its keys: ``is_whole``.
-    ``remarks`` say what else stays."""
+    """The result of ``drop``.
+
+    ``kept`` counts the keys that share the table's prefix but seem to belong to someone else, and ``example`` is the
+    first of them. ``is_whole`` means that the table was dropped in one step, without counting keys. ``was_described``
+    means that it had a manifest. ``remarks`` list what else was kept.
+    """
 
     table: str
     deleted: int = 0
@@ -53,7 +56,7 @@ class Dropped:
     remarks: Sequence[str] = ()
     _is_emptied: bool = field(default=False, repr=False)
     _is_of_scenario: bool = field(default=False, repr=False)
-    """Whether the remarks name the tables, which are a scenario's."""
+    """Whether a scenario's tables were dropped. ``remarks`` then lists them."""
 
     def __str__(self) -> str:
         if self._is_of_scenario:
@@ -75,21 +78,21 @@ class Dropped:
 
 
 class _FirstKeysCounted(Exception):  # noqa: N818  not an error
-    """Ends a look at the table: so many of the keys that were to be deleted first are still there."""
+    """Aborts the read-only scan after a failed drop. ``count`` keys of the first delete batch still exist."""
 
     def __init__(self, count: int) -> None:
         self.count = count
 
 
 class Deletion:
-    """Tells the keys of a table from others with its prefix, and counts both. The table's notes must have been read."""
+    """Drops one table, keeping foreign keys that merely share its prefix. The table's metadata must have been read."""
 
     def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
         self._life = life_of(config)
         keyprefix, stored = config.text("keyprefix"), table.description
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
-            table.keeps_notes, table.notes, stored = False, {}, None  # they are about the table a
+            table.keeps_notes, table.notes, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
         self.start = _bytes(inner)
         has_own_tables = self._life.drops_by_note(table)
@@ -119,8 +122,10 @@ class Deletion:
         self._told_s = time.monotonic()
 
     async def perform(self) -> Dropped:
-        """Delete the table and its notes. Raises ``UsageError`` if another command writes to the table, and
-        ``ClusterError`` if the database fails."""
+        """Delete the table and its metadata.
+
+        Raises ``UsageError`` if another command is writing to the table, and ``ClusterError`` if the database fails.
+        """
         table = self._table
         try:
             if not table.notes and await self._needs_no_note():
@@ -139,8 +144,11 @@ class Deletion:
         return self.result
 
     async def _needs_no_note(self) -> bool:
-        """Whether a table that has no notes is dropped without writing one. A note could be the first raw key among
-        transactions, and the table may be an application's, whose database must stay as it is."""
+        """Return whether a table without metadata should be dropped without writing a drop marker first.
+
+        The marker could be the first raw key in a transactional cluster. The table may also belong to an application,
+        whose database must stay unchanged.
+        """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
     async def _delete_without_note(self) -> None:
@@ -151,8 +159,10 @@ class Deletion:
             raise
 
     async def _delete_keys(self) -> None:
-        """Note the drop, and then delete the keys. If this is interrupted, the note says why records are missing, and
-        the description still tells the keys."""
+        """Write the drop marker, and then delete the keys.
+
+        After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
+        """
         table, was_interrupted = self._table, DROPPING in self._table.notes
         await table.write(DROPPING, json.dumps(FORMAT.marker))
         self._is_untouched = False
@@ -165,8 +175,10 @@ class Deletion:
             raise
 
     async def _has_deleted_nothing(self, error: BaseException) -> bool:
-        """Whether the table is still whole after this error. The database may have refused to list the keys, to delete
-        the first ones, or to drop the table."""
+        """Return whether the table is still intact after a failed drop.
+
+        The database may have refused to list the keys, to delete the first batch, or to drop the table.
+        """
         table, first = self._table, self._first_chosen
         if not first and isinstance(error, UsageError):
             return True
@@ -248,8 +260,10 @@ class Deletion:
         return chosen
 
     async def _learn_operations(self) -> None:
-        """Learn which keys a scenario's operations write. The operations may do more than call the database, so they
-        are rehearsed only when an unknown key is met."""
+        """Dry-run the scenario's operations to learn which keys they write.
+
+        Operations may have side effects, so this happens only when an unrecognised key is found.
+        """
         async with self._learning:
             if not self._knows_operations:
                 self._pattern = await asyncio.to_thread(self._life.key_pattern, of_load=False)
@@ -264,8 +278,10 @@ class Deletion:
         return self._takes_any and b":" not in key[len(self.start) :]
 
     def _owns(self, key: bytes, row: Row | None) -> bool:
-        """Whether a key with this value is the table's. A row is, unless its key has a further colon. Only scenarios
-        write other values than rows."""
+        """Return whether a key and its value belong to the table being dropped.
+
+        A benchmark row does, unless its key contains a further colon. Only scenarios write values that are not rows.
+        """
         if not self._records.is_record(key, row):
             return self._takes_any
         return self._has_rows and (b":" not in key[len(self.start) :] or self._records.is_numbered(key))

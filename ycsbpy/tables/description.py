@@ -1,7 +1,7 @@
-"""Describes a loaded table in the database itself, so that later commands need no properties for it.
+"""The manifest: the properties that determine a table's keys and rows.
 
-A load writes a note outside of the loaded table. It contains the properties that determine the keys and the rows. Later
-commands use them (``as_loaded``).
+A load stores the manifest in the database, outside the loaded table. Later commands read it (``as_loaded``), so that
+the user need not repeat the properties.
 """
 
 from __future__ import annotations
@@ -41,13 +41,13 @@ __all__ = [
 ]
 
 DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
-"""The names of the notes that a table has only once."""
+"""The names of the metadata entries for the manifest, the drop marker, and the deleted ranges."""
 CREATED = "created"
-"""The name of the note about the tables that a scenario's load has created."""
+"""The name of the metadata entry that lists the tables created by a scenario's load."""
 EMPTIED = "emptied"
-"""The name of the note that a run of a scenario has emptied its tables, or may have."""
+"""The name of the metadata entry which records that a scenario's run may have emptied its tables."""
 INSERTS = "inserts"
-"""The name of the note about the inserts of runs. Further shards add their number."""
+"""The name of the metadata entry for unacknowledged inserts. Shards other than the first append their number."""
 
 FORMAT = Format("table description", key="format")
 
@@ -66,47 +66,47 @@ _PROPERTIES = (
 """The properties that determine which records a table has, and what they contain."""
 
 _OF_LOAD = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
-"""The properties that a run may change, but a continued load may not."""
+"""The properties that a run may change, but a resumed load may not."""
 
 _KEY_LENGTHS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
-"""The properties of the keys' lengths, with their usual values. Only other values are stored."""
+"""The key length properties and their defaults. The manifest stores only non-default values."""
 
 _BUILT_IN = ("", "core", CLOSED_ECONOMY)
 
 
 def description_of(config: Config) -> dict[str, str]:
-    """The properties that determine which records a table has, and what they contain."""
+    """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)), _usual_values(config)
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
 
 
 def _usual_values(config: Config) -> dict[str, str]:
-    """The values that a description leaves out, because releases have loaded such tables without these properties."""
+    """Return the value implied for each property that a manifest may omit, because earlier releases lacked it."""
     return {**_KEY_LENGTHS, **(config.added_table_properties() if isinstance(config, ConfigWithWorkload) else {})}
 
 
 def as_in_releases(description: Mapping[str, str]) -> dict[str, str]:
-    """A description as earlier releases made it. They took more values for secrets, such as ``tokens=500``."""
+    """Return manifest properties as earlier releases stored them. They masked more secrets, such as ``tokens=500``."""
     shown = {name: masked_broadly(name, text) for name, text in description.items()}
     return {name: text for name, text in shown.items() if name in _PROPERTIES or MASK not in text}
 
 
 def _parameters(config: Config) -> list[str]:
-    """The parameters of a scenario's load, without secrets."""
+    """Return the names of the scenario parameters that affect the load, excluding secrets."""
     names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything() if names else {}
     return [name for name in sorted(names) if MASK not in everything[name]]
 
 
 def _schema_parameters(config: Config) -> list[str]:
-    """Those of the parameters that only the scenario's schema has."""
+    """Return the names of the scenario parameters that only the schema function uses."""
     names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
     return [name for name in _parameters(config) if name in names]
 
 
 def _secret_traces(config: Config) -> dict[str, str]:
-    """A trace of each value that determines the records, but must not be stored."""
+    """Return a fingerprint of each secret property that affects the records. The values must not be stored."""
     parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything()
     return {name: _trace(config, name) for name in (*_PROPERTIES, *_OF_LOAD, *parameters) if MASK in everything[name]}
@@ -118,8 +118,11 @@ def _trace(config: Config, name: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Description:
-    """What a load has stored. ``all_records`` includes those that earlier, larger loads have left. Earlier releases
-    stored neither ``workload`` nor ``of_load``, nor what follows them."""
+    """The record count and record format that a load stores in the database.
+
+    ``all_records`` includes records left by earlier, larger loads. ``of_load`` holds the properties that a resumed load
+    must keep. Manifests of early releases lack ``workload`` and all later fields.
+    """
 
     properties: Mapping[str, str]
     all_records: int
@@ -127,17 +130,17 @@ class Description:
     workload: str
     of_load: Mapping[str, str]
     given: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
-    """The properties that the user had set; the others had their defaults."""
+    """The names of the properties that the user set explicitly for the load."""
     is_shared: bool = field(default=False, compare=False, repr=False)
-    """Whether a scenario's load found keys of somebody else in the table."""
+    """Whether the table already held someone else's keys when the scenario was loaded."""
     secrets: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
-    """The traces of the secret values that the load had."""
+    """Fingerprints of the load's secret property values, by name."""
     of_schema: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
-    """The names of those ``properties`` that only a scenario's schema has. Version 0.4.0 did not store these."""
+    """The names of the properties that only a scenario's schema uses. ``None`` in manifests of version 0.4.0."""
 
     @classmethod
     def of(cls, config: Config, seed: int | None = None) -> Description:
-        """Describe the load with this configuration."""
+        """Build the manifest for a load with this configuration."""
         everything, workload = config.everything(), config.text("workload")
         of_load = {name: everything[name] for name in _OF_LOAD}
         workload = "core" if workload in CORE_NAMES else workload
@@ -157,7 +160,7 @@ class Description:
 
     @classmethod
     def parse(cls, text: str, table: str) -> Description | None:
-        """Read a stored description; ``None`` if the text is none. Raises ``NotSupportedError`` for a newer version."""
+        """Parse a manifest, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
             FORMAT.version_of(stored, f"table {printable(table)}")
@@ -178,7 +181,7 @@ class Description:
             return None
 
     def text(self) -> str:
-        """The form in which it is stored."""
+        """Serialise the manifest as JSON."""
         facts = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
         signs = {"given": self.given or (), "shared": self.is_shared, "secrets": dict(self.secrets)}
         more = dict(self.properties)
@@ -188,25 +191,25 @@ class Description:
 
     @property
     def is_scenario(self) -> bool:
-        """Whether the table has any keys and values, instead of rows."""
+        """Whether a scenario loaded the table, which then holds arbitrary keys and values instead of YCSB rows."""
         return self.workload.startswith("scenario ")
 
     @property
     def shape(self) -> dict[str, str]:
-        """What the records look like, however many there are."""
+        """The properties that define the record format, ignoring the record count."""
         return {**self.properties, "recordcount": ""}
 
     @property
     def of_records(self) -> dict[str, str]:
-        """The properties without those of the schema. The names of the notes about progress depend on these."""
+        """The manifest's properties without the schema-only parameters. Checkpoint names are derived from these."""
         return {name: text for name, text in self.properties.items() if name not in (self.of_schema or ())}
 
     def unknown_parameters(self, config: Config) -> list[str]:
-        """The parameters of the schema whose values the release that has loaded the table did not store."""
+        """Return the schema parameters whose values are unknown, because an earlier release wrote the manifest."""
         return _schema_parameters(config) if self.of_schema is None else []
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
-        """Raise ``PropertyError`` if a load that adds to these tables would describe them with another schema."""
+        """Raise ``PropertyError`` if a load that adds records uses different schema parameters from the manifest."""
         usual = {name: text for name, text in _usual_values(config).items() if name in _schema_parameters(config)}
         wanted, loaded = usual | description_of(config), {**usual, **self.properties}
         for name in (*(self.of_schema or ()), *usual):
@@ -216,12 +219,12 @@ class Description:
                 )
 
     def applies_to(self, config: Config) -> bool:
-        """Whether the workload of a command uses the records of this load."""
+        """Return whether the configured workload can use the records that this manifest describes."""
         workload = Description.of(config).workload
         return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
 
     def changed_parameters(self, config: Config) -> str:
-        """Name the parameters that a scenario's load has gained or lost since this load; empty if none."""
+        """Describe the load parameters that the scenario has gained or lost since the load; empty if there are none."""
         then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
         implied = {*self.unknown_parameters(config), *_usual_values(config)}
         gained = (now - then - implied) & as_in_releases(description_of(config)).keys()
@@ -232,7 +235,7 @@ class Description:
         return printable(" and ".join(changes), 400) if self.is_scenario else ""
 
     def changed_defaults(self, config: Config) -> list[str]:
-        """The properties for which this load took a scenario's default, which is another one now."""
+        """Return the unset properties whose default in the scenario differs from the value used for the load."""
         names = _parameters(config)
         if self.is_scenario and self.given is not None:
             names = [name for name in ("recordcount", *names) if name not in self.given]
@@ -244,26 +247,28 @@ class Description:
         ]
 
     def subset_for(self, config: Config) -> dict[str, str]:
-        """The parameters with which the user asks for only a part of the loaded data, with the user's values."""
+        """Return the parameters that the user has lowered to use only part of the data, such as ``warehouses``."""
         names = config.subset_properties() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_explicit(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}
 
     def other_secrets(self, config: Config) -> list[str]:
-        """The secrets that are known to have had another value in this load."""
+        """Return the names of the secret properties that are known to differ from their values during the load."""
         names = [name for name in self.secrets if name in config.properties]
         left_out = [name for name in self.given or () if name in names and not is_explicit(config, name)]
         return [name for name in names if name in left_out or self.secrets[name] != _trace(config, name)]
 
     def missing_secrets(self, config: Config) -> list[str]:
-        """The secrets that the user has to repeat for more records like those of this load. Earlier releases have not
-        stored whether a load had their defaults."""
+        """Return the names of the secret properties that the user must supply again to resume the load.
+
+        Earlier releases did not record whether a secret had its default, so all of their secrets count.
+        """
         unknown = [name for name in _secret_traces(config) if name not in self.secrets and name not in self.properties]
         return [name for name in (*self.other_secrets(config), *unknown) if not is_explicit(config, name)]
 
     def taken(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
-        """Return the configuration with stored values. Raises ``PropertyError`` if the user has set other ones."""
+        """Return ``config`` with the stored ``values``. Raises ``PropertyError`` if the user has set different ones."""
         table, wanted = printable(config.text("table")), config.everything()
         known = {*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config)}  # a cluster must not set other ones
         usual = {name: value for name, value in _usual_values(config).items() if name not in self.properties}
@@ -281,21 +286,24 @@ class Description:
 
 
 def is_explicit(config: Config, name: str) -> bool:
-    """Whether the user has chosen a value. Those of the shipped workloads are only examples."""
+    """Return whether the user set a property. Example values in built-in workload files do not count."""
     return config.was_set(name) and not config.is_example(name)
 
 
 def may_be_cured(config: Config, error: UsageError, *more: str) -> bool:
-    """Whether a refusal speaks of a property that the table's description may still change, or of ``more``."""
+    """Return whether the error concerns an unset property that the manifest may supply, or that is in ``more``."""
     names = (*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config), "insertcount", *more)
-    # The errors of a user's own workload class have only their text.
+    # Errors from a custom workload class name their properties only in the message.
     about = error._properties if isinstance(error, PropertyError) else str(error)  # noqa: SLF001  ours
     return any(name in about and not is_explicit(config, name) for name in names)
 
 
 def completed(config: Config, text: str, records: int = 0) -> Config:
-    """Complete the configuration by a stored description. Raises ``PropertyError`` if the user has set a value that
-    contradicts it; only ``recordcount`` may be another one, up to the ``records`` that the table has now."""
+    """Fill in the configuration from a serialised manifest.
+
+    Raises ``PropertyError`` if a user's value contradicts the manifest. Only ``recordcount`` may differ, up to the
+    table's current number of ``records``.
+    """
     table = printable(config.text("table"))
     description = Description.parse(text, table)
     if description is None and text.startswith('{"'):  # null stores have a row for every key
@@ -322,7 +330,7 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
 
 
 def _advice_to_insist(description: Description, config: Config) -> str:
-    """How to keep a value that contradicts the description, without losing the other values of the load."""
+    """Return advice on how to override the manifest while keeping the load's other properties."""
     loaded, wanted = {**_usual_values(config), **description.properties}, config.everything()
     names = (name for name in (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)) if not is_explicit(config, name))
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
@@ -333,7 +341,7 @@ def _advice_to_insist(description: Description, config: Config) -> str:
 
 
 def _parameter_warnings(description: Description, config: Config, table: str) -> Iterator[str]:
-    """Where a scenario's parameters may differ from those of its load."""
+    """Yield a warning for each scenario parameter that may differ from its value during the load."""
     if changes := description.changed_parameters(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
     for name in description.unknown_parameters(config):
@@ -348,8 +356,10 @@ def _parameter_warnings(description: Description, config: Config, table: str) ->
 
 
 def _with_misses(config: Config, records: int, advice: str) -> Config:
-    """Turn a ``recordcount`` above that of the load into reads of absent records, as go-ycsb's scripts mean it. For
-    other users it is a mistake, and raises ``PropertyError``."""
+    """Convert a ``recordcount`` above the loaded count into reads of absent records, as go-ycsb scripts intend.
+
+    Raises ``PropertyError`` unless this is a plain read-only run in go-ycsb mode.
+    """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}
     flags = " ".join(f"-p {name}={text}" for name, text in values.items())

@@ -1,4 +1,4 @@
-"""Watches a load for the signs of a restart or a failover, and remembers at which records they came."""
+"""Watches a load for signs of a restart or failover, and remembers which records were being written at the time."""
 
 from __future__ import annotations
 
@@ -20,12 +20,14 @@ __all__ = ["Disturbances"]
 
 _STALL_NS = 500_000_000
 _WINDOWS_TO_NOTICE = 4
-"""A command notices within so many windows that its note has gone back."""
+"""The number of time windows that a command may need to notice that its heartbeat was rolled back."""
 
 
 class Disturbances:
-    """Follows the records of one load generator. ``part`` is its part before the first record. Other commands take
-    the load for killed if it stands still for ``silent_s``."""
+    """Tracks the record ranges in which a restart or failover may have lost one load generator's writes.
+
+    ``part`` is the range to load. If this process stalls for ``silent_s``, other commands consider it dead.
+    """
 
     def __init__(self, part: Part, workload: Workload, silent_s: float) -> None:
         self._part, self._workload, self._silent_s = part, workload, silent_s
@@ -33,12 +35,12 @@ class Disturbances:
         self.servers_lost = 0
         self.has_lost_notes = False
         self._positions = deque([part.first], maxlen=_WINDOWS_TO_NOTICE)
-        """Where the load was at the end of its last windows."""
+        """The record number that the load had reached at the end of each recent time window."""
         self._window_s = math.inf
         self._has_stood_still = False
 
     def server_lost(self) -> None:
-        """A connection has broken, or a server has changed its role."""
+        """Mark the current records as suspect, because a connection broke or a server changed its role."""
         self.servers_lost += 1
         part, position = self._part, self._position()
         start = position
@@ -54,27 +56,29 @@ class Disturbances:
         self._has_stood_still, self._window_s = self._has_been_silent(), monotonic()
 
     def notes_went_back(self) -> None:
-        """The database has lost a recent write of a note, and so probably the records of that time."""
+        """Mark the recent records as suspect, because the database has lost a recent metadata write."""
         self.has_lost_notes = True
         lately = [range(self._positions[0], self._position() + 1)]
         self.suspects += Suspects(stalls=lately) if self.servers_lost else Suspects(places=lately)
 
     def explain_missing_notes(self) -> bool:
-        """Whether the database has lost the notes. Otherwise another command may have dropped the table, which it does
-        only if this process stands still."""
+        """Return whether a failover explains why the table's metadata is missing.
+
+        Otherwise another command may have dropped the table, which it does only if this process has stalled.
+        """
         return self.servers_lost > 0 and not self._has_been_silent()
 
     def _has_been_silent(self) -> bool:
         return self._has_stood_still or monotonic() > self._window_s + self._silent_s
 
     def _position(self) -> int:
-        """The first record whose insert has not ended."""
+        """Return the number of the first record whose insert has not finished."""
         workload = self._workload
         ended = workload.source.settled_loads if _counts_natively(workload) else workload.loaded_operations()
         return min(self._part.end, self._part.record_at(ended))
 
     def acknowledged(self) -> list[range]:
-        """The runs of records in which the database has acknowledged all inserts of this load generator."""
+        """Return the record ranges in which the database has acknowledged all of this load generator's inserts."""
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
         if _counts_natively(workload):
@@ -86,5 +90,5 @@ class Disturbances:
 
 
 def _counts_natively(workload: Workload) -> TypeGuard[CoreWorkload]:
-    """Other workloads tell only how far all inserts have succeeded."""
+    """Return whether the native generator tracks each insert. Other workloads report only the successful prefix."""
     return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

@@ -1,5 +1,8 @@
-"""Finds the records that a table holds now. Runs and other tools add records after the loaded ones, and runs delete
-the oldest ones, so the numbers of the records are a range that moves. Inserts that were not acknowledged leave gaps."""
+"""Determines which records a table currently holds.
+
+Runs and other tools append records, and runs delete the oldest ones, so the record numbers form a sliding range.
+Unacknowledged inserts leave gaps in that range.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +35,11 @@ __all__ = ["Undeleted", "after_deletes", "end_of_records", "on_remaining", "unde
 
 _NEXT = 8
 _MOST_READS_OF_A_RUN = 20_000
-"""A run reads so many records to find those in doubt. It leaves further gaps out with all their records."""
+"""The maximum reads that a run spends on resolving unacknowledged inserts. Any further gaps are skipped entirely."""
 
 
 async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known: int) -> int:
-    """The number after the last record, at least ``known``. If the table has not grown, this takes only a few reads."""
+    """Return the number after the last record, at least ``known``. This is cheap if the table has not grown."""
     if known + _NEXT > MAX_COUNT or not any(await exist(driver, workload, range(known, known + _NEXT))):
         return known
     return await first_free(driver, workload, known)
@@ -59,7 +62,7 @@ def _no_records_error(table: Table | None, deleted: Deleted, wanted: range, gaps
 
 
 def _gaps_line(gaps: Gaps) -> str:
-    """A line about the records that are left out because of their inserts; empty if there are none."""
+    """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
     if not gaps:
         return ""
     if all(gap.is_exact for gap in gaps):
@@ -69,7 +72,7 @@ def _gaps_line(gaps: Gaps) -> str:
 
 
 async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted) -> range:
-    """As many records as the workload asks for, from the first one that no run has deleted. It may be lost."""
+    """Shift the workload's record range to start at the first undeleted record, even if that record was lost."""
     wanted = records_of(workload)
     start = deleted.first_kept(wanted.start)
     last = known_gaps(workload).only_exact().record_after(start, len(wanted) - 1)
@@ -79,8 +82,10 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
 async def _records_to_delete(
     driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted, config: Config
 ) -> range:
-    """The records of a run that deletes: all from the oldest one that exists. If only a gap lies before that record,
-    they begin with the gap, so that it counts as deleted too."""
+    """Return the record range for a run that deletes, starting at the oldest existing record.
+
+    If only unacknowledged inserts precede that record, the range includes them, so that they count as deleted too.
+    """
     wanted, has_range = records_of(workload), _has_range(config)
     start = deleted.first_kept(wanted.start)
     oldest = await first_existing(driver, workload, start, len(wanted), is_far=not has_range)
@@ -95,8 +100,10 @@ async def _records_to_delete(
 async def on_remaining(
     job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
-    """Return the workload of a run without the records that earlier runs have deleted or left in doubt, and a line
-    that says so if they have deleted some. Raises ``RunError`` if no record is left."""
+    """Adjust a run's workload to skip the records that earlier runs have deleted or left in doubt.
+
+    Return the workload, and a notice if its record range has moved. Raises ``RunError`` if no record is left.
+    """
     workload = job.workload
     if not isinstance(workload, CoreWorkload):
         return workload, ""
@@ -128,8 +135,11 @@ async def on_remaining(
 
 @dataclass(frozen=True, slots=True)
 class Undeleted:
-    """What a verification must find: a configuration for each range of records, without the ``gaps``. ``doubt`` is a
-    line about records that are left out although they may be lost, and ``is_suspect`` that of ``Deleted``."""
+    """The records that a verification must find: one configuration for each record range, minus ``gaps``.
+
+    ``doubt`` is a message about skipped records that may be lost. ``is_suspect`` means that more records are missing
+    than a killed run can explain.
+    """
 
     parts: Sequence[Config]
     doubt: str = ""
@@ -140,8 +150,10 @@ class Undeleted:
 async def undeleted_records(
     driver: Driver | SyncDriver, table: Table, config: Config, say: Callable[[str], None]
 ) -> Undeleted:
-    """The records of a configuration, without those that runs have deleted or left in doubt. Raises ``RunError`` if
-    none is left."""
+    """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
+
+    Raises ``RunError`` if none is left.
+    """
     workload = make_workload(config, 0)
     if DROPPING in table.notes or not isinstance(workload, CoreWorkload) or not records_of(workload):
         return Undeleted([config])
@@ -174,7 +186,8 @@ def _config_for_records(config: Config, records: range, table: Table) -> Config:
 
 
 async def after_deletes(driver: Driver | SyncDriver, workload: Workload, before: Workload) -> Workload:
-    """Return the workload on the records that the phase ``before`` has left. Raises ``RunError`` if there are none."""
+    """Restrict the workload to the records that the previous phase did not delete. Raises ``RunError`` if none is
+    left."""
     if not (isinstance(workload, CoreWorkload) and isinstance(before, CoreWorkload) and deletes(workload)):
         return workload
     oldest = before.source.oldest

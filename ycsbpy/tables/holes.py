@@ -1,9 +1,9 @@
-"""Finds the acknowledged records that a database has lost, without reading the whole table.
+"""Finds acknowledged records that the database has lost, without reading the whole table.
 
-A server that restarts or is replaced loses the last writes before that moment, and a load writes its records in the
-order of their numbers. So the lost records form a *hole* that ends where the load was disturbed. The search reads every
-record around such a place, in both directions, until a long stretch of records is complete. Its cost follows from the
-size of the holes, and not from that of the table.
+A restart or failover loses the most recent writes, and a load writes records in numerical order. So the lost records
+form a *hole* that ends where the failure happened. The search reads every record around that position, in both
+directions, until it finds a long *stretch* without a missing record. The cost depends on the size of the holes, not of
+the table.
 """
 
 from __future__ import annotations
@@ -34,22 +34,25 @@ __all__ = ["Acknowledged", "HoleSearch", "Holes", "numbers_its_records", "stretc
 _LEAST_STRETCH = 4096
 _AT_ONCE = 256
 _MOST_READ_EXACTLY = 1_000_000
-"""A hole is read record by record up to this size. Beyond it, the search jumps to find where the hole ends."""
+"""The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
 _BEFORE_A_SIGN, _WITHIN_A_STALL, _MOST_GAPS = 64, 192, 64
-"""How many records are read at a stall or at failed inserts, and at how many runs of failed inserts."""
+"""The sample sizes before a stall or failed insert and within a stall, and the maximum failed ranges to sample."""
 _FURTHER_BACK = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""The distances of single reads before a suspect place, in stretches."""
+"""How far before a suspected failover single records are probed, in multiples of ``stretch_of``."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _SAY_EACH_S = 5.0
 
 
 def stretch_of(settings: RunSettings) -> int:
-    """How many records in a row must exist for a hole to have ended. Records in flight are written in any order."""
+    """Return how many consecutive records must exist before the search for lost records stops.
+
+    The number grows with the concurrency, because records in flight are written in any order.
+    """
     return max(_LEAST_STRETCH, 8 * settings.threadcount * settings.batch)
 
 
 def numbers_its_records(workload: Workload) -> bool:
-    """Whether a workload can name the key of each record. A scenario cannot."""
+    """Return whether the workload can compute a key from a record number. A scenario cannot."""
     try:
         workload.key(0)
     except NotSupportedError:
@@ -58,10 +61,9 @@ def numbers_its_records(workload: Workload) -> bool:
 
 
 class Acknowledged:
-    """The records that must exist: those in the ``runs`` of numbers that belong to the shard of ``part``.
+    """The records of one shard whose inserts were acknowledged, and which must therefore exist.
 
-    The search counts them from 0, so that it passes over other shards and failed inserts. This count is a record's
-    *rank*.
+    A record's *rank* is its index in this set. Searching by rank skips other shards' records and failed inserts.
     """
 
     def __init__(self, part: Part, runs: Iterable[range]) -> None:
@@ -70,7 +72,7 @@ class Acknowledged:
         self._runs = joined(filter(None, offsets))
         self._starts = [run.start for run in self._runs]
         self.first_ranks = [0, *accumulate(map(len, self._runs))]
-        """The rank of the first record of each run, and then the number of all records."""
+        """The rank of the first record in each range, followed by the total number of records."""
 
     def __len__(self) -> int:
         return self.first_ranks[-1]
@@ -92,12 +94,13 @@ class Acknowledged:
 
 @dataclass(slots=True)
 class Holes:
-    """What a search has found so far. Each of the ``ranges`` has missing records, and may have others between them."""
+    """The lost records found so far. Each of ``ranges`` contains missing records, but may also contain existing
+    ones."""
 
     ranges: list[range] = field(default_factory=list)
     missing: int = 0
     is_exact: bool = True
-    """False if more records than ``missing`` may be gone, because not all of a hole was read."""
+    """Whether ``missing`` is an exact count. If part of a range was not read, it is a lower bound."""
 
     def __bool__(self) -> bool:
         return bool(self.ranges)
@@ -111,7 +114,7 @@ class Holes:
 
 
 class HoleSearch:
-    """One search among the acknowledged records. Its methods raise ``ClusterError`` if reads keep failing."""
+    """Searches the acknowledged records for lost ones. Its methods raise ``ClusterError`` if reads keep failing."""
 
     def __init__(
         self,
@@ -127,7 +130,7 @@ class HoleSearch:
         self._said_s = monotonic()
 
     async def find_all(self, suspects: Suspects) -> Holes:
-        """Find and count the missing records around the suspect places, and around those that single reads miss."""
+        """Find and count the missing records around each suspect range, and around each probe that finds no record."""
         places = [self._records.ranks(place) for place in suspects.places]
         places += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
         read_until = 0
@@ -139,7 +142,7 @@ class HoleSearch:
         return self.holes
 
     async def finds_any(self, suspects: Suspects) -> bool:
-        """Whether ``find_all`` would find a missing record. This ends at the first one."""
+        """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
         if await self._missing_ranks(self._probes(suspects)):
             return True
         places = map(self._records.ranks, suspects.places)
@@ -150,7 +153,7 @@ class HoleSearch:
         return False
 
     def _probes(self, suspects: Suspects) -> list[int]:
-        """The ranks to read where a loss is possible, but not likely."""
+        """Return the ranks of the records to spot-check, where a loss is possible but unlikely."""
         records = self._records
         ranks = _spread(range(len(records)), SAMPLE)
         for place in map(records.ranks, suspects.places):
@@ -162,8 +165,10 @@ class HoleSearch:
         return sorted(ranks)
 
     async def _read_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
-        """Read upward (1) or downward (-1) from a rank: ``at_least`` so many records, and on until a stretch has no
-        missing one. Note the holes, and return the rank at which the reading has ended."""
+        """Scan for missing records upward (1) or downward (-1) from ``start``, and return where the scan stopped.
+
+        Read ``at_least`` records, and continue until enough consecutive records exist. Add the findings to ``holes``.
+        """
         room = (limit - start) * direction
         distance, wanted = 0, at_least + self._stretch
 
@@ -189,7 +194,7 @@ class HoleSearch:
         self.holes.missing += missing
 
     async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
-        """Read the records with these ranks, as far as there are such, and return the ranks of the missing ones."""
+        """Read the records with these ranks, and return the ranks of the missing ones. Invalid ranks are ignored."""
         ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
         for at in range(0, len(ranks), _AT_ONCE):
             some = ranks[at : at + _AT_ONCE]
@@ -202,8 +207,8 @@ class HoleSearch:
         return missing
 
     async def _exist(self, numbers: list[int]) -> list[bool]:
-        """Whether each record exists. Failed reads are repeated, because the first ones after a restart may still meet
-        a dead connection or an old leader."""
+        """Return whether each record exists. Retry, as reads after a restart may hit a dead connection or old
+        leader."""
         for pause_s in _RETRY_PAUSES_S:
             try:
                 return await exist(self._driver, self._workload, numbers)
@@ -213,5 +218,5 @@ class HoleSearch:
 
 
 def _spread(ranks: range, count: int) -> set[int]:
-    """Up to ``count`` of the ranks at equal distances, with the first and the last one."""
+    """Return up to ``count`` evenly spaced values from the range, including the first and the last."""
     return {ranks[(len(ranks) - 1) * step // (count - 1)] for step in range(count) if ranks}

@@ -1,10 +1,11 @@
-"""Finds the number at which the inserts of a run start, so that they do not overwrite existing records.
+"""Looks up records by number: tests whether they exist, and searches for the first existing or unused number.
 
-In YCSB, the inserts of every run start at ``recordcount``. A second run therefore overwrites the records that the first
-one inserted, and the table does not grow. ycsbpy reads from the database to find the first free number. Records are
-inserted in the order of their numbers, so a binary search needs only some tens of reads, even for millions of records.
-Failed inserts leave gaps. Searches and samples pass those that the workload knows. Other tools note no gaps, so a
-number counts as free only if the next numbers are free too, and some far ahead.
+In YCSB, every run inserts from ``recordcount``, so a second run overwrites the first run's inserts, and the table does
+not grow. ycsbpy finds the first unused number instead. Records are inserted in numerical order, so a binary search
+needs only tens of reads, even for millions of records.
+
+Failed inserts leave gaps, which searches and samples skip if they are recorded. Other tools record no gaps, so a number
+counts as unused only if the next numbers, and some far ahead, are unused too.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["GAP", "SAMPLE", "exist", "first_existing", "first_free", "missing_share"]
 
 GAP = 64
-"""This many consecutive numbers must be free."""
+"""The number of consecutive unused record numbers that marks the end of a table."""
 
 SAMPLE = 32
 _PROBES = 64
@@ -41,7 +42,7 @@ _FAR_ROUNDS = 4
 _FAR = [round((GAP << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)]
 
 AHEAD = [*range(GAP), *_FAR]
-"""The numbers that must be free, counted from the first one. The last ones are 60 million records ahead."""
+"""The offsets that are probed to confirm the end of a table. The largest are 60 million records ahead."""
 
 
 async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
@@ -82,8 +83,11 @@ async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start
 async def first_existing(
     driver: Driver | SyncDriver, workload: Workload, start: int, size: int, *, is_far: bool
 ) -> int | None:
-    """The first record from ``start`` on. It is searched closely among the next ``size`` numbers. If it ``is_far``, it
-    is then searched further ahead, where a run that was killed may have left the records."""
+    """Return the number of the first existing record from ``start`` on, or ``None``.
+
+    The next ``size`` numbers are probed densely. With ``is_far``, the search continues beyond them, because a killed
+    run may have deleted more.
+    """
     gaps = known_gaps(workload).only_exact()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
@@ -104,7 +108,7 @@ async def first_existing(
 
 
 async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]], missing: int, existing: int) -> int:
-    """Find the first offset with a record, between one that has none and one that has one."""
+    """Binary-search for the first existing record between the offsets of a missing and an existing one."""
     while existing - missing > 1:
         middle = (missing + existing) // 2
         (is_there,) = await exist_at([middle])
@@ -118,9 +122,11 @@ async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]],
 async def missing_share(
     driver: Driver | SyncDriver, workload: Workload, numbers: range, size: int = SAMPLE, *, reads_gaps: bool = False
 ) -> float | None:
-    """Read some of these records, with the first and the last one. Return the share that is missing; ``None``
-    if the workload does not number its records. Records in doubt are left out, unless it ``reads_gaps``. Raises
-    ``ClusterError`` if a read fails."""
+    """Read an evenly spaced sample of the records, including both ends, and return the fraction that is missing.
+
+    Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``reads_gaps`` is
+    set. Raises ``ClusterError`` if a read fails.
+    """
     gaps = Gaps() if reads_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
     count = gaps.count_outside(numbers)
     offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}
@@ -132,7 +138,7 @@ async def missing_share(
 
 
 async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
-    """Whether each of these records exists. Raises ``ClusterError`` if a read fails."""
+    """Return whether each of the numbered records exists. Raises ``ClusterError`` if a read fails."""
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
         # An SQL table may have other fields than are configured so far.

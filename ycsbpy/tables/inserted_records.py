@@ -1,9 +1,8 @@
-"""Keeps a note of the inserts of runs that were not acknowledged. These gaps are in doubt, and all other records must
-exist.
+"""Tracks unacknowledged inserts in the table's metadata. These *gaps* are in doubt; all other records must exist.
 
-Each shard of a run renews a note of its own once a second. A note also says where its *rest* begins: the inserts
-whose results it does not have. So if a run is killed, or a shard does less than the others, the rest is in doubt too.
-The next run that inserts takes the notes over. A run that leaves nothing in doubt leaves no note.
+Each shard of a run updates its own entry once a second. The entry also records where the shard's pending inserts begin.
+If the run is killed, or the shard inserts fewer records than the others, those are in doubt too. The next run that
+inserts takes over the entries. A run that leaves nothing in doubt deletes its entry.
 """
 
 from __future__ import annotations
@@ -44,8 +43,11 @@ _PROGRESS_S = 5.0
 
 
 class _Rest(NamedTuple):
-    """The inserts of a load generator whose results are not known. The first has the number ``insert``, and writes
-    ``record``. ``may_be_sent`` is false if the load generator has ended before it sent any of them."""
+    """The tail of a shard's inserts, whose results are unknown.
+
+    The first has the sequence number ``insert``, and writes ``record``. ``may_be_sent`` is false if the shard ended
+    before sending any of them.
+    """
 
     insert: int
     record: int
@@ -54,9 +56,7 @@ class _Rest(NamedTuple):
 
 
 class _Note(NamedTuple):
-    """The stored note about the inserts of runs.
-
-    ``end`` is the number after the last record that was acknowledged."""
+    """One shard's metadata entry about unacknowledged inserts. ``end`` is one past the last acknowledged record."""
 
     shard: int
     gaps: Gaps
@@ -69,8 +69,10 @@ def _name_of(shard: int) -> str:
 
 
 def _text_of(note: _Note) -> str:
-    """The stored form of a note. To keep it short, a gap is a list: its distance from the gap before, its length, and
-    unless it is exact, how many of its records may be missing."""
+    """Serialise a shard's entry as compact JSON.
+
+    Each gap is a list: its distance from the previous gap, its length, and, if inexact, its maximum missing records.
+    """
     gaps, previous_stop = [], 0
     for gap in note.gaps.at_most(MOST_GAPS):
         numbers = [gap.start - previous_stop, len(gap.records)]
@@ -116,7 +118,7 @@ def _notes_of(table: Table) -> list[_Note]:
 
 
 def _gaps_of(notes: Iterable[_Note], workload: CoreWorkload, end: int) -> Gaps:
-    """The records before the number ``end`` that the notes leave in doubt."""
+    """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
     gaps: list[Gap] = []
     for note in notes:
         gaps += note.gaps
@@ -127,20 +129,23 @@ def _gaps_of(notes: Iterable[_Note], workload: CoreWorkload, end: int) -> Gaps:
 
 
 def _records_of_rest(rest: _Rest, workload: CoreWorkload, end: int) -> list[range]:
-    """The records that the rest of a shard's inserts would have written. They follow from the shard's seed."""
+    """Return the records that a shard's pending inserts would have written, computed from the shard's seed."""
     if rest.numbering.shards == 1:
         return [range(rest.record, end)]
     no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
     try:
         source = OperationSource(**(workload.settings.source_arguments() | no_records | rest.numbering._asdict()))
-    except (OverflowError, TypeError, ValueError):  # the note is damaged
+    except (OverflowError, TypeError, ValueError):  # the entry is corrupt
         return []
     return source.records_of_inserts(min(rest.insert, end), min(rest.insert, end) + end - rest.record)
 
 
 async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
-    """The number after the last insert that the notes call acknowledged, or 0. ``loaded`` is the first record that
-    runs have inserted. If none of their records is there, another tool has loaded the table again."""
+    """Return the number after the last acknowledged insert according to the metadata, or 0.
+
+    ``loaded`` is the first record that runs inserted. If none of their records exists, another tool has reloaded the
+    table, and the result is 0.
+    """
     end = max((note.end for note in _notes_of(table)), default=0)
     if end > loaded and await missing_share(driver, workload, range(loaded, end)) != 1:
         return end
@@ -148,7 +153,7 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
 
 
 async def read_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
-    """Let the workload know what the table's notes leave in doubt. Searches and samples then pass these gaps."""
+    """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
     begin_with_gaps(workload, Gaps(), 0)
     if table is None or not (notes := _notes_of(table)):
         return
@@ -167,8 +172,10 @@ async def narrow_gaps(
     most_reads: int = MAX_COUNT,
     say: Callable[[str], None] = lambda _: None,
 ) -> Gaps:
-    """The gaps among these records. Those that are not exact are read, so that only their missing records stay in
-    doubt. If more are missing than a gap explains, the others count as records, and whoever reads them finds the loss.
+    """Return the unacknowledged inserts among ``records``, narrowing inexact ranges by reading them.
+
+    Only missing records stay in doubt. If more are missing than a range can explain, the excess is expected to exist,
+    so that a later read reports the loss.
     """
     known = insert_results(workload).all_gaps().within(records)
     all_reads = min(most_reads, known.size - known.only_exact().size)
@@ -201,7 +208,7 @@ def _append_record(gaps: list[Gap], number: int) -> None:
 
 
 class _NoteWriter:
-    """Writes the note of one load generator, with the gaps of the notes that it has taken over."""
+    """Stores one shard's unacknowledged inserts in the metadata, together with those inherited from earlier runs."""
 
     def __init__(self, table: Table, workload: CoreWorkload, taken: Gaps, end: int) -> None:
         self._table, self._results = table, insert_results(workload)
@@ -219,7 +226,7 @@ class _NoteWriter:
         return _Note(results.numbering.shard, self._taken | results.own_gaps(), max(self._end, results.end), rest)
 
     async def renew(self) -> bool:
-        """Store the note, and return whether that has succeeded."""
+        """Update the metadata entry, and return whether the write succeeded."""
         return not await self._table.write(self._name, _text_of(self._note(has_ended=False)))
 
     async def end(self) -> None:
@@ -238,7 +245,7 @@ def _has_inserts(workload: CoreWorkload) -> bool:
 async def noting_inserts(
     job: Work, driver: Driver | SyncDriver, table: Table, workload: Workload
 ) -> AsyncIterator[None]:
-    """Keep the note while the block runs, if the job is a run that inserts records."""
+    """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
     if (
         job.command != "run"
         or not isinstance(workload, CoreWorkload)

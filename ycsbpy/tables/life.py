@@ -1,7 +1,7 @@
-"""The life of a workload's data, as jobs see it: plan, prepare, load, resume, check and drop.
+"""The hooks through which jobs plan, prepare, load, resume, check and drop a workload's data.
 
-``Life`` is that of numbered records in one table, as the core workload and ``Workload`` classes have them. A scenario
-replaces some of its steps (``scenario_life``). Only ``life_of`` asks which kind a workload is.
+``Life`` implements them for numbered records in one table, as in the core workload and ``Workload`` classes.
+``ScenarioLife`` overrides some for scenarios. Only ``life_of`` tests which kind a workload is.
 """
 
 from __future__ import annotations
@@ -30,42 +30,45 @@ __all__ = ["Life"]
 
 
 class Life:
-    """The steps that differ between kinds of workload. A ``table`` is ``None`` if it does not outlive the job."""
+    """The data management hooks that differ between YCSB workloads and scenarios.
+
+    A ``table`` argument is ``None`` if the data do not outlive the job.
+    """
 
     tables: Sequence[str] = ()
-    """The tables that the workload names itself, whatever the property ``table`` is."""
+    """The tables that the workload declares itself, independently of the ``table`` property."""
     has_schema = False
-    """Whether its load may create objects whose names do not depend on the property ``table``."""
+    """Whether the load may create objects whose names do not depend on the ``table`` property."""
     needs_proof = False
-    """Whether its records cannot be looked up, so that a load has to prove that it is complete (``load_proof``)."""
+    """Whether records cannot be looked up by number, so that a load needs other proof of completeness."""
     ordered_load: ScenarioLoad | None = None
-    """The workload, if it is a load whose parts have to wait for each other."""
+    """The scenario's load, if it has steps that all workers must complete in order."""
 
     # -- plan
 
     def complete_intent(self, intent: Intent) -> Intent:
-        """Add what only this kind of workload tells the checks of a database."""
+        """Add workload-specific details to the job summary that the database's checks receive."""
         return intent
 
     def check_calls(self, capabilities: Capabilities, intent: Intent) -> None:
-        """Raise ``NotSupportedError`` if a load would make a call that the database lacks."""
+        """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
-        """Where the workload's settings mean something else on this database."""
+        """Return warnings about workload settings that behave differently on this database."""
         return ()
 
     def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
-        """The properties that the workload sets only for another database. Results leave them out."""
+        """Return the properties that the workload sets only for another database. Reports omit them."""
         return ()
 
     def key_ranges(self) -> Mapping[str, Sequence[int]]:
-        """The tables that a scenario's load can pre-split, with the highest value of each primary key column."""
+        """Return the tables that a load can pre-split, with the highest value of each primary key column."""
         return {}
 
     # -- prepare
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
+        """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
         if (catalog := catalog_of(driver, config, lambda: _known_notes(config))) is None:
             return None
         keeps_notes = not config.boolean("ignoremanifest")
@@ -73,11 +76,11 @@ class Life:
         return Table(driver, catalog, name, keeps_notes=keeps_notes, is_cached=is_cache(config))
 
     async def complete_without_manifest(self, table: Table, config: Config) -> Config:
-        """Add the properties that a run can learn from a table without a manifest."""
+        """Fill in the properties that can be detected from a table without a manifest, such as its size."""
         return config
 
     async def check_load(self, job: Work, table: Table) -> None:
-        """Raise ``UsageError`` if a load must not write to the data that are there."""
+        """Raise ``UsageError`` if the existing data make it unsafe to load."""
 
     async def create_table(self, table: Table) -> None:
         """Create the table unless it exists, before a job writes to it."""
@@ -86,17 +89,18 @@ class Life:
     # -- load, resume and run
 
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
-        """Create what a load needs beside the table."""
+        """Create anything else that the load needs, such as a scenario's schema."""
 
     def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
-        """What stores the progress of a load."""
+        """Create the checkpointer for a load."""
         return ProgressKeeper(table, job.config, job.workload)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
-        """Do what follows the last record of a load, once. Raises ``RunError`` or ``ClusterError``."""
+        """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or
+        ``ClusterError``."""
 
     def can_retry_finish(self) -> bool:
-        """Whether another call of ``finish_load`` would write nothing twice."""
+        """Return whether ``finish_load`` can be retried without applying a write twice."""
         return True
 
     async def analyze(self, table: Table, say: Callable[[str], None]) -> None:
@@ -104,59 +108,62 @@ class Life:
         await table.catalog.analyze(table.name)
 
     async def check_resume(self, table: Table, config: Config) -> None:
-        """Raise ``UsageError`` if the stored progress is that of a load with other steps or tables."""
+        """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
     async def proven_rest(self, table: Table, own: Part, start: int) -> Rest | None:
-        """What ``--resume`` has to write of a part whose progress ends at ``start``; ``None`` if it can look."""
+        """Return where a load can safely resume, given a checkpoint at ``start``.
+
+        ``None`` means that the caller can find out by looking up the records.
+        """
         return None
 
     async def begin_run(
         self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
     ) -> None:
-        """Do what has to happen once before a run. Only workers have ``share``, and all of them call this."""
+        """Run the one-time setup before a run. Every worker calls this; ``share`` is ``None`` without workers."""
 
     async def end_writes(self, table: Table) -> None:
-        """Leave the data so that they can be dropped, however the job has ended."""
+        """Update the metadata so that the data can be dropped later, even if the job has failed."""
 
     # -- check
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
-        """Describe a table of which no load is known."""
+        """Return the message for a table that has no recorded load."""
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
     async def loaded_tables_text(self, table: Table) -> str:
-        """Name those of ``tables`` that a load has created. Raises ``UsageError`` if somebody else has one of them."""
+        """Format the names of the tables that a load has created. Raises ``UsageError`` if one is someone else's."""
         return ""
 
     def schema_changes(self, table: Table) -> str:
-        """Say that the workload's schema is no longer that of its load; empty if it is, or if that is unknown."""
+        """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
         return ""
 
     async def has_loaded_unnamed(self, table: Table) -> bool:
-        """Whether a load has created tables that neither the property ``table`` nor ``tables`` names."""
+        """Return whether a load has created tables that are declared by neither ``table`` nor ``tables``."""
         return False
 
     # -- drop
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
-        """A test whether the workload writes keys like a given one, if its keys are not those of records."""
+        """Return a predicate that matches the workload's keys, or ``None`` if it writes ordinary numbered records."""
         return None
 
     def drops_by_note(self, table: Table) -> bool:
-        """Whether the note of the created tables says what a drop deletes, instead of a look at the keys."""
+        """Return whether a drop deletes the recorded list of created objects, instead of scanning the keys."""
         return False
 
     async def drop_question(self, table: Table) -> str:
-        """List what a drop by the note would delete and keep, and ask. Raises ``UsageError`` if it would be refused."""
+        """Return a prompt that lists what a drop would delete and keep. Raises ``UsageError`` if it is not allowed."""
         return ""
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
-        """Delete the data, as ``Catalog.drop`` does."""
+        """Delete the workload's data, and return remarks to show to the user."""
         return await table.catalog.drop(table.name, selection)
 
 
 def _known_notes(config: Config) -> list[str]:
-    """The notes that can be found without a list of their names."""
+    """Return the predictable names of metadata entries, for drivers that cannot list them."""
     names = [DROPPING, DELETES]
     if config.integer("recordcount"):
         names.append(Part.of(config).name(config))

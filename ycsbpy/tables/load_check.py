@@ -1,7 +1,7 @@
-"""Checks at the end of a load that the database still has the records that it has acknowledged.
+"""Checks at the end of a load that the database still has the records that it acknowledged.
 
-An undisturbed load reads only a small sample. After a sign of a restart or a failover, or if the sample misses a
-record, the holes are searched, counted, and noted for ``--resume``.
+Normally only a small sample is read. After signs of a restart or failover, or if a sampled record is missing, the lost
+records are located, counted, and recorded for ``--resume``.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ T = TypeVar("T")
 _SAMPLE_S = 10.0
 _MOST_SEARCHES = 2
 _LAG_S = (0.0, 0.5, 2.0)
-"""The pauses before each look at the sample. A proxy may send reads to a replica that is behind."""
+"""The delay before each attempt to read the sample. A proxy may send reads to a lagging replica."""
 
 
 class LoadCheck:
-    """The check of one load. It may be cancelled; ``problem`` then says what is known."""
+    """Checks a finished load for lost records. If it is cancelled, ``problem`` reports the findings so far."""
 
     def __init__(
         self, job: Work, driver: Driver | SyncDriver, table: Table, keeper: ProgressKeeper, summary: Summary
@@ -61,7 +61,7 @@ class LoadCheck:
             if self._keeper.is_in_doubt:
                 await self._keeper.take_back(self._keeper.part.first)
             return
-        if self._keeper.has_order:  # its log is read when all workers have ended
+        if self._keeper.has_order:  # the batch log is read when all workers have finished
             table.load, self._why_unchecked = None, ""
             return
         if table.is_lost or expires(job.config, job.workload):
@@ -105,7 +105,7 @@ class LoadCheck:
             self._holes = search.holes
             await search.find_all(disturbances.suspects)
 
-        for _ in range(_MOST_SEARCHES):  # a server that is lost during a search can take records that were just read
+        for _ in range(_MOST_SEARCHES):  # a failover during the search can lose records that were just read
             servers_lost = disturbances.servers_lost
             await self._despite_outage(find_holes, say)
             if servers_lost == disturbances.servers_lost:
@@ -113,11 +113,11 @@ class LoadCheck:
         await keeper.replace_suspects(self._holes.ranges)
 
     async def _despite_outage(self, call: Callable[[], Awaitable[T]], say: Callable[[str], None]) -> T:
-        """Only a complete load is worth waiting for."""
+        """Await ``call``, retrying after an outage only if the load has written all its records."""
         return await (retry_after_outage(call, self._table, self._job.config, say) if self._is_complete else call())
 
     async def _read_log(self, records: Acknowledged, say: Callable[[str], None]) -> None:
-        """The load does not count as complete until the log has shown that it is."""
+        """Find lost records in the batch log, and rewind the checkpoint unless the log shows that none is lost."""
         keeper = self._keeper
         proven_until = keeper.part.first
         try:
@@ -135,7 +135,7 @@ class LoadCheck:
         return is_explicit(self._job.config, "allowmisses") and may_miss(self._job, missing, count)
 
     def problem(self) -> Problem | None:
-        """What the user must know about the records of the load."""
+        """Return the problem to report if records were lost or could not be checked, or ``None``."""
         job, table, part = self._job, self._table, self._keeper.part
         if self._keeper.is_in_doubt and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
@@ -157,7 +157,7 @@ class LoadCheck:
         return self._unchecked_problem() if is_disturbed and not table.is_cached else None
 
     def _unchecked_problem(self) -> Problem | None:
-        """A problem if a disturbed load was not searched."""
+        """Return a problem if connections broke during the load, and its records could not be checked."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not numbers_its_records(self._job.workload) and not self._keeper.has_log:

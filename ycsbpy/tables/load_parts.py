@@ -1,4 +1,4 @@
-"""The parts into which load generators divide a load, and what these have written together."""
+"""The parts into which load generators divide a load, and their combined progress."""
 
 from __future__ import annotations
 
@@ -18,11 +18,14 @@ if TYPE_CHECKING:
 __all__ = ["PREFIX", "Part", "first_missing"]
 
 PREFIX = "load-"
-"""How the name of the note with a part's progress begins."""
+"""The name prefix of the metadata entries that hold load checkpoints."""
 
 
 class Part(NamedTuple):
-    """One load generator's part of the records from ``first`` to ``end``. It has written those before ``next``."""
+    """One shard's part of the records from ``first`` to ``end``. Its records before ``next`` have been written.
+
+    The field names are the JSON keys of a checkpoint.
+    """
 
     first: int
     next: int
@@ -34,7 +37,7 @@ class Part(NamedTuple):
 
     @classmethod
     def of(cls, config: Config) -> Part:
-        """The part with this configuration, before its first record."""
+        """Return the part of the load that this configuration selects, with no progress yet."""
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
         end = first + (settings.operations or 0)
@@ -49,17 +52,20 @@ class Part(NamedTuple):
         )
 
     def record_at(self, offset: int) -> int:
-        """The number of a record of this shard, which counts its own records from 0. Shards take batches in turn."""
+        """Convert an offset within this shard to a record number. Shards take batches round-robin."""
         turn, place = divmod(offset, self.batch)
         return self.first + (turn * self.shards + self.shard) * self.batch + place
 
     def offset_of(self, record: int) -> int:
-        """The reverse of ``record_at``. For a record of another shard, it is the offset of the next own record."""
+        """Convert a record number to an offset within this shard, rounding up for another shard's record."""
         turn, place = divmod(record - self.record_at(0), self.shards * self.batch)
         return turn * self.batch + min(place, self.batch)
 
     def name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
-        """The name of its note. It also depends on what the records look like, by default as in the configuration."""
+        """Return the name of this part's checkpoint entry: a hash of its range, shard and record format.
+
+        The record format comes from ``loaded_with``, or else from ``config``.
+        """
         records = as_in_releases(loaded_with or Description.of(config).of_records)
         description = {**records, "recordcount": str(self.recordcount)}
         text = json.dumps([[self.end, self.shard, self.shards, self.batch], description])
@@ -67,7 +73,7 @@ class Part(NamedTuple):
 
 
 def first_missing(parts: Iterable[Part], start: int) -> int:
-    """The first record from ``start`` on that the parts may not have written."""
+    """Return the first record from ``start`` on that the checkpoints do not show as written."""
     loads = defaultdict(list)
     for part in parts:
         loads[part.end, part.shards, part.batch, part.recordcount].append(part)

@@ -1,8 +1,7 @@
-"""Stores how far a load has come, so that ``--resume`` can continue it after Ctrl-C, ``kill -9`` or a reboot.
+"""Stores load checkpoints, so that ``--resume`` can continue after Ctrl-C, ``kill -9`` or a reboot.
 
-Once a second, each load generator writes a note beside the description of its table (``description``). It
-contains the number of the first record that was not acknowledged, and the places before it at which the database may
-have lost records (``suspects``).
+Once a second, each load generator writes a checkpoint to the table's metadata. It holds the number of the first
+unacknowledged record, and the earlier ranges in which the database may have lost records (``Suspects``).
 """
 
 from __future__ import annotations
@@ -38,15 +37,18 @@ if TYPE_CHECKING:
 __all__ = ["ProgressKeeper", "stored_parts", "stored_suspects", "suspects_of_resume"]
 
 FORMAT = Format("load progress", 2, key="format")
-"""Version 1 is the list ``[first, next]``. Only the hash in its name tells to which load it belongs."""
+"""The checkpoint format. Version 1 is the list ``[first, next]``, identified only by the hash in the entry's name."""
 
 
 _LAST_S = 3.0
 
 
 def stored_parts(table: Table, config: Config, loaded_with: Mapping[str, str] | None = None) -> dict[str, Part | None]:
-    """The progress of the table's loads by its names; ``None`` for loads of other records, and for those of version 1
-    with other properties. Raises ``NotSupportedError`` if it is newer."""
+    """Return the table's load checkpoints by entry name.
+
+    The value is ``None`` for a load with another record format, and for a version 1 checkpoint with other properties.
+    Raises ``NotSupportedError`` for a newer version.
+    """
     notes = {name: text for name, text in table.notes.items() if name.startswith(PREFIX)}
     return {name: _parse_part(config, name, text, loaded_with) for name, text in notes.items()}
 
@@ -66,30 +68,33 @@ def _parse_part(config: Config, name: str, text: str, loaded_with: Mapping[str, 
                 and isinstance(config, LoadConfig)
                 and {*config.after_load_names} - {*stored["after"]}
             ):
-                possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # one is new
+                possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # rerun after_load
     except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
         return None
     return next((part for part in possible if part.name(config, loaded_with) == name), None)
 
 
 def stored_suspects(table: Table, names: Iterable[str]) -> Suspects:
-    """The places at which the loads with these notes may have lost records."""
+    """Return the record ranges that the named checkpoints mark as possibly lost."""
     return sum((Suspects.of_note(table.note(name, FORMAT) or {}) for name in names), Suspects())
 
 
 def suspects_of_resume(table: Table, config: Config, start: int) -> Suspects:
-    """Where records may be missing before the record ``start``, at which a load is continued. The end of each earlier
-    part is suspect: its process may have died with the server, and its note may have survived its last records."""
+    """Return the ranges to check for lost records before a load resumes at ``start``.
+
+    The end of each earlier part is included: its process may have died with the server, and its checkpoint may have
+    survived while its last records did not.
+    """
     parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
     ends = Suspects.at(start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first))
     return (stored_suspects(table, parts) + ends).before(start)
 
 
 class ProgressKeeper(Silent):
-    """Stores the progress of a load, as an observer of its phase."""
+    """Observes a load, and periodically stores its checkpoint in the table's metadata."""
 
     has_order = False
-    """Whether the load has several steps, or ``after_load`` (``load_in_steps``)."""
+    """Whether the load has ordered stages: several steps, or ``after_load``."""
 
     def __init__(self, table: Table, config: Config, workload: Workload) -> None:
         self._table = table
@@ -101,28 +106,28 @@ class ProgressKeeper(Silent):
         self.earlier = range(self.part.first, self.part.first)
         """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
         self._first = self._next = self.part.first
-        """The records between these two were acknowledged, to this command or to earlier ones."""
+        """The bounds of the records that have been acknowledged, in this command or earlier ones."""
         self._end_of_records = self.part.end
         self._name = self.part.name(config)
         self._writing: asyncio.Task[None] | None = None
         self.has_log = False
-        """Whether the database's log of blocks proves which records are there."""
+        """Whether a batch log, committed together with the records, proves which records exist."""
         self.needs_quiet = False
-        """Whether the only proof of the records is that nothing has disturbed their load (``load_proof``)."""
+        """Whether the records cannot be verified, so that the load counts as complete only if no failover occurred."""
         self._proven_until: int | None = None
         self._is_exact = False
-        """Whether the load has ended, and has written no record from ``_next`` on."""
+        """Whether the load has ended cleanly, without writing any record beyond its checkpoint."""
 
     @property
     def is_in_doubt(self) -> bool:
-        """Whether a load that ``needs_quiet`` was disturbed after the database had acknowledged a record."""
+        """Whether a possible failover may have lost acknowledged records that cannot be verified."""
         disturbances = self.disturbances
         if not self.needs_quiet or not (disturbances.servers_lost or disturbances.has_lost_notes):
             return False
         return bool(self.earlier) or any(place.stop > self.part.first + 1 for place in disturbances.suspects.places)
 
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
-        """Describe the table, and note that the load begins."""
+        """Store the manifest and the first checkpoint, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.part
         old, new, parts = table.description, Description.of(config, seed), stored_parts(table, config)
         if set_by_resume(config, "insertstart"):
@@ -138,7 +143,7 @@ class ProgressKeeper(Silent):
         else:
             outdated += [name for name, each in parts.items() if each is None or DROPPING in outdated]
             parts = {name: each for name, each in parts.items() if name not in outdated}
-        if self.needs_quiet and not self.earlier:  # this load repeats the records that they doubt
+        if self.needs_quiet and not self.earlier:  # this load rewrites the suspect records of earlier loads
             outdated += [name for name in parts if name != self._name and stored_suspects(table, [name]).places]
         if new.is_scenario and await self._is_shared(old, new):
             new = replace(new, is_shared=True)
@@ -159,7 +164,7 @@ class ProgressKeeper(Silent):
             )
 
     def _first_of_note(self, parts: dict[str, Part | None]) -> int:
-        """The record from which on earlier commands have written all records up to those of this one."""
+        """Return the start of the contiguous loaded range that this command extends."""
         part = self.part
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
         firsts = [each.first for each in earlier if first_missing(earlier, each.first) >= part.first]
@@ -171,12 +176,12 @@ class ProgressKeeper(Silent):
         return {}
 
     async def _is_shared(self, old: Description | None, new: Description) -> bool:
-        """Whether the table has keys that this scenario is not known to have written."""
+        """Return whether the table has keys that this scenario is not known to have written."""
         if old is not None and old.workload == new.workload:
             return old.is_shared
         if self._table.was_empty or await self._table.is_empty():
             return False
-        await self._table.refresh()  # another shard may have described the table meanwhile, and begun
+        await self._table.refresh()  # another shard may have stored the manifest and started loading
         now = self._table.description
         return now is None or now.workload != new.workload or now.is_shared
 
@@ -187,7 +192,7 @@ class ProgressKeeper(Silent):
             self._writing = asyncio.create_task(self._write())
 
     async def end(self, summary: Summary) -> None:
-        """Store the progress after the last operation."""
+        """Store the final checkpoint after the last operation."""
         self.disturbances.window_ended(summary.windows[-1] if summary.windows else None)
         self._advance()
         if summary.accounting.ok == summary.accounting.planned:
@@ -204,7 +209,7 @@ class ProgressKeeper(Silent):
             warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
 
     async def _write_despite_outage(self, name: str, text: str, say: Callable[[str], None]) -> str:
-        """Like ``Table.write``: return why the note was not stored, or an empty string."""
+        """Write a metadata entry, retrying after an outage. Return the error message, or an empty string."""
 
         async def write() -> None:
             if reason := await self._table.write(name, text):
@@ -217,12 +222,12 @@ class ProgressKeeper(Silent):
         return ""
 
     async def take_back(self, record: int) -> None:
-        """Store that the records from this one on may be missing, whatever this or an earlier command has noted."""
+        """Rewind the checkpoint to ``record``, overriding any progress stored by this or an earlier command."""
         self._proven_until = record
         await self._write_soon()
 
     async def replace_suspects(self, holes: list[range]) -> None:
-        """Store the holes that a search has found, in place of the suspect places of ``earlier`` and ``part``."""
+        """Replace the checkpoint's suspect ranges with the ranges in which a search found lost records."""
         self.disturbances.suspects = self.disturbances.suspects.before(self.earlier.start) + Suspects(holes)
         await self._write_soon()
 
@@ -232,7 +237,7 @@ class ProgressKeeper(Silent):
         self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
 
     async def _write_soon(self) -> None:
-        """Store the progress within a few seconds, or give up if the database is gone."""
+        """Store the checkpoint, giving up after a few seconds if the database is unavailable."""
         with suppress(TimeoutError):
             async with asyncio.timeout(_LAST_S):
                 if self._writing is not None and not self._writing.done():
@@ -254,7 +259,7 @@ class ProgressKeeper(Silent):
         return json.dumps(note)
 
     async def _forget_progress_beyond(self, record: int) -> None:
-        """Delete the notes of other shards, and of earlier commands, that count later records of this load."""
+        """Delete this load's checkpoints from other shards or earlier commands that are ahead of ``record``."""
         others = {name: part for name, part in stored_parts(self._table, self._config).items() if name != self._name}
         await self._table.delete(
             *(name for name, part in others.items() if part and part.end == self.part.end and part.next > record)
@@ -262,5 +267,5 @@ class ProgressKeeper(Silent):
 
 
 def _first_written(parts: list[Part], end: int) -> int:
-    """The record from which on these parts have written all records up to ``end``; of a shard, its own ones."""
+    """Return the start of the contiguous written range that reaches ``end``. A shard counts only its own records."""
     return min([end, *(part.first for part in parts if part.next >= end or first_missing(parts, part.first) >= end)])

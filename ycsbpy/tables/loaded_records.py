@@ -1,4 +1,4 @@
-"""Checks by a few reads that a table has the records that a run expects, and says why if it has not."""
+"""Checks with a few reads that a table has the records that a run expects, and explains any that are missing."""
 
 from __future__ import annotations
 
@@ -37,15 +37,18 @@ _SMALL_SAMPLE = 5
 
 
 def may_miss(job: Work, missing: float, count: int) -> bool:
-    """Whether so many of ``count`` records may be missing."""
+    """Return whether ``allowmisses`` or a TTL permits ``missing`` of ``count`` records to be absent."""
     return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
 async def check_records(
     job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None, records: range
 ) -> None:
-    """Check that the table has these records, and report what is wrong. Raises ``RunError`` if their load is
-    unfinished, or has written other keys: a run would call that wrong data."""
+    """Check before a run that the table has the expected records, and report any problems.
+
+    Raises ``RunError`` if the load is unfinished or used a different key format, which the run would misreport as wrong
+    data.
+    """
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_WITHIN_S):
             if table is not None:
@@ -63,8 +66,10 @@ async def check_records(
 
 
 async def lacks_all_records(job: Work, driver: Driver | SyncDriver, records: range) -> bool:
-    """Whether a run that inserts begins without its records. Its misses alone cannot show that, because it finds the
-    records that it has inserted itself."""
+    """Return whether a run that inserts starts with none of its expected records.
+
+    The run's miss rate cannot reveal this, because the run finds the records that it inserts itself.
+    """
     if job.finds_all and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_WITHIN_S):
@@ -73,7 +78,10 @@ async def lacks_all_records(job: Work, driver: Driver | SyncDriver, records: ran
 
 
 async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
-    """The first load generator may be resetting the tables while the others ask for their state."""
+    """Report a problem, or raise ``RunError``, if the table is not completely loaded.
+
+    Other shards check only the metadata, because the first shard may be resetting the tables.
+    """
     looks_at_tables = table.keeps_notes and job.settings.shard.index == 0
     if looks_at_tables and (changes := life_of(job.workload).schema_changes(table)):
         report(make_problem(Kind.SCHEMA_CHANGED, changes))
@@ -124,7 +132,7 @@ async def _check_incomplete(
 
 
 async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
-    """Warn if records are still missing at the places that the load has noted. A verification counts them itself."""
+    """Warn if records are still missing where the checkpoint marks a loss. A verification counts them itself."""
     if job.existing_data or is_cache(job.config) or deletes(job.workload):
         return
     names = [name for name, part in stored_parts(table, job.config).items() if part is not None]
@@ -149,7 +157,7 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
 
 
 async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
-    """Object to a table of which no load is known. The run would take each absent key for an answer, and look fast."""
+    """Reject or warn about a table with no recorded load. Reads of absent keys would make the run look fast."""
     is_empty = await table.is_empty()
     text = life_of(job.workload).not_loaded_text(table, is_empty=is_empty)
     _report_or_raise(
@@ -161,8 +169,10 @@ async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
 
 
 async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
-    """Object to a table that has the keys of the other profile. go-ycsb hashes the numbers of records differently, and
-    describes no table."""
+    """Reject or warn about a table that was loaded with the other key profile (YCSB or go-ycsb).
+
+    go-ycsb hashes record numbers differently, and stores no manifest.
+    """
     first = records[:3]
     if job.has_own_workload or await missing_share(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
@@ -174,8 +184,10 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
 
 
 def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:
-    """Raise ``RunError`` for a fatal problem, and report any other. A verification always goes on, to count what is
-    missing, and so does a run that reads nothing."""
+    """Raise ``RunError`` for a fatal problem, and report any other.
+
+    A verification always continues, to count the missing records. So does an insert-only run.
+    """
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
     if is_fatal and reads and not job.existing_data:
         raise RunError(problem.text)

@@ -1,4 +1,4 @@
-"""Checks after a load or a run that the table is still there, and after deletes that it has the other records."""
+"""Checks after a load or run that the table still exists, and that deletes explain any missing records."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _WITHOUT_TABLE = ("no_such_table", "wrong_data")
 async def loss_after(
     job: Work, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
 ) -> Problem | None:
-    """A problem if records are missing that no run has deleted, or if deletes found none."""
+    """Return a problem if records are missing that no run has deleted, or if deletes ran out of records."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
         async with asyncio.timeout(_WITHIN_S):
             if table is not None and await _was_emptied(job, table, workload, summary):
@@ -45,8 +45,10 @@ async def loss_after(
 
 
 async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Summary) -> bool:
-    """Whether another program has emptied the table during the phase. Such a program leaves the notes, so nothing has
-    stopped the command."""
+    """Return whether another program emptied the table during the phase.
+
+    Other programs leave the metadata intact, so the heartbeat does not detect this.
+    """
     if table.is_lost or not isinstance(workload, CoreWorkload) or deletes(workload) or may_miss(job, 1, 1):
         return False
     has_signs = summary.accounting.not_found or any(one.error in _WITHOUT_TABLE for one in summary.errors)
@@ -54,7 +56,7 @@ async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Sum
 
 
 def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:
-    """A problem if a run went on deleting when no record was left. Many databases call such a delete a success."""
+    """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
     inserted = max(workload.source.inserted, _records_in_operations(summary, OpKind.INSERT))
     vain = _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
     if vain <= 0:
@@ -69,8 +71,10 @@ def _records_in_operations(summary: Summary, kind: OpKind) -> int:
 
 
 def _misses_in_gaps(workload: CoreWorkload) -> int:
-    """How many operations have asked for a record whose insert this run saw fail. Deletes pass through such a gap, and
-    other operations choose it if hardly any other record is left."""
+    """Count the operations that targeted a record whose insert failed in this run.
+
+    Deletes do not skip such records, and other operations choose them if hardly any other record is left.
+    """
     results = insert_results(workload)
     results.update()
     passed_gaps = results.own_gaps().within(range(next_to_delete(workload)))
@@ -80,9 +84,11 @@ def _misses_in_gaps(workload: CoreWorkload) -> int:
 async def _unexplained_misses(
     job: Work, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
-    """A problem if the run's deletes do not explain its misses. A delete can overtake the operations of the other
-    clients, which then miss its record. That explains misses only if there were enough deletes, and if the records that
-    remain are all there."""
+    """Return a problem if the run's deletes do not explain its not-found results.
+
+    A delete can overtake another client's operation on the same record. That explains the misses only if there were
+    enough deletes, and all remaining records exist.
+    """
     ended = asking(summary.by_kind)
     misses = ended.not_found - _misses_in_gaps(workload)
     if may_miss(job, misses, ended.done):

@@ -1,4 +1,4 @@
-"""Lets the work around a load, such as its last checkpoint, survive an outage of the database."""
+"""Retries a load's bookkeeping, such as its final checkpoint, after a database outage."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ __all__ = ["retry_after_outage"]
 T = TypeVar("T")
 
 _UNCLASSIFIED_RETRIES = 2
-"""An error without a name is permanent if it recurs so often although the database responds."""
+"""The retry limit for unclassified errors that recur although the database responds."""
 _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
 _POLL_S, _QUIET_S = 0.5, 5.0
 

@@ -1,4 +1,4 @@
-"""Tells the records of a benchmark from an application's data, for all databases."""
+"""Distinguishes benchmark records from an application's data, on any database."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ if TYPE_CHECKING:
 __all__ = ["OwnRecords"]
 
 _LEAST_HASH = 10**12
-"""Applications count their ids from 1. Almost no hash is so small."""
+"""The lowest key number that is taken for a hash. Applications count ids from 1, and almost no hash is this small."""
 
 
 class OwnRecords:
-    """Knows the keys and fields that the command has ``named``, and those that a load has ``stored``."""
+    """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
 
     def __init__(self, named: Description, stored: Description | None) -> None:
         loads = (stored or named, named)
@@ -32,21 +32,23 @@ class OwnRecords:
                 self._loaded = range(stored.all_records)
 
     def is_numbered(self, key: bytes) -> bool:
-        """Whether a key is the ``keyprefix`` and a number."""
+        """Return whether a key consists of ``keyprefix`` and a number."""
         return self._numbered_key.fullmatch(key) is not None
 
     def was_loaded(self, key: bytes) -> bool:
-        """Whether the described load writes such a key, so that its value need not be read."""
+        """Return whether the key alone matches the manifest's load, so that its value need not be read."""
         found = self._numbered_key.fullmatch(key)
         return found is not None and int(found["number"][-30:]) in self._loaded
 
     def is_field(self, name: str) -> bool:
-        """Whether a name is the ``fieldnameprefix`` and a number. SQL databases change the case."""
+        """Return whether a name consists of ``fieldnameprefix`` and a number. Case is ignored, as SQL changes it."""
         return self._field.fullmatch(name.lower()) is not None
 
     def is_record(self, key: bytes, row: Row | None) -> bool:
-        """Whether a key and its row look like a benchmark's. Applications have a ``field1`` too, so a row whose key is
-        not numbered must have the first field, ``field0``."""
+        """Return whether a key and its row look like a benchmark record.
+
+        Applications may have a ``field1`` too, so a row whose key is not numbered must have ``field0``.
+        """
         if not row or not all(map(self.is_field, row)):
             return False
         return self.is_numbered(key) or any(name.lower() in self._first_fields for name in row)

@@ -1,4 +1,4 @@
-"""Plans how a continued load fills the holes among the records of earlier commands."""
+"""Plans how a resumed load rewrites previously loaded records that the database has lost."""
 
 from __future__ import annotations
 
@@ -28,24 +28,24 @@ __all__ = ["Refill", "can_find_holes", "expires", "kept_records", "plan_refill"]
 
 
 class Refill(NamedTuple):
-    """The holes, and the configurations of the small loads that fill them."""
+    """The ranges of lost records, and the configurations of the small loads that rewrite them."""
 
     holes: Holes
     loads: list[Config]
 
 
 def expires(config: Config, workload: Workload) -> bool:
-    """Whether the records of a load have times to live."""
+    """Return whether the loaded records have a TTL."""
     return bool(config.integer("tikv.ttl")) or workload.sets_ttl(Phase.LOAD)
 
 
 def can_find_holes(config: Config, workload: Workload) -> bool:
-    """Whether each record of a load can be looked up, and is lost if it is missing."""
+    """Return whether lost records can be detected: they can be looked up, and neither expire nor get evicted."""
     return numbers_its_records(workload) and not is_cache(config) and not expires(config, workload)
 
 
 async def kept_records(driver: Driver | SyncDriver, table: Table, workload: Workload, records: range) -> list[range]:
-    """Those of the records that no run has deleted."""
+    """Return the subranges of ``records`` that no run has deleted."""
     if not records or not isinstance(workload, CoreWorkload):
         return [records]
     return (await deleted_records(driver, table, workload)).kept(records)
@@ -54,13 +54,16 @@ async def kept_records(driver: Driver | SyncDriver, table: Table, workload: Work
 async def plan_refill(
     job: Work, driver: Driver | SyncDriver, table: Table, keeper: ProgressKeeper, say: Callable[[str], None]
 ) -> Refill | None:
-    """Search the earlier records of this load generator; ``None`` if none is missing. Raises ``ClusterError``."""
+    """Search this shard's previously loaded records, and plan the loads that rewrite the lost ones.
+
+    Return ``None`` if none is missing. Raises ``ClusterError`` if reads fail.
+    """
     if not can_find_holes(job.config, job.workload):
         return None
     kept = await kept_records(driver, table, job.workload, keeper.earlier)
     search = HoleSearch(driver, job.workload, Acknowledged(keeper.part, kept), stretch_of(job.settings), say)
     holes = await search.find_all(keeper.disturbances.suspects)
-    if not keeper.disturbances.servers_lost:  # the end of the load reads the suspect places once more
+    if not keeper.disturbances.servers_lost:  # otherwise, the suspect ranges are read again after the load
         await keeper.replace_suspects(holes.ranges)
     loads = [
         _load_of(job.config, keeper.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start)
@@ -72,7 +75,7 @@ async def plan_refill(
 
 
 def _load_of(config: Config, part: Part, records: range, lowest: int) -> Config:
-    """The load that writes the share of ``part`` in these records, and none below ``lowest``."""
+    """Return the configuration of a load that writes this shard's part of ``records``, and nothing below ``lowest``."""
     batches, place = divmod(records.start - part.first, part.batch)
     start, shard = records.start - place, Shard((part.shard - batches) % part.shards, part.shards)
     if part.shards == 1 or start < lowest:

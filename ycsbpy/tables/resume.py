@@ -1,7 +1,7 @@
-"""Finds the rest of an interrupted load: its properties, and the record at which it continues.
+"""Works out how to resume an interrupted load: with which properties, and from which record.
 
-A resumed load writes a few records again: those since the progress was last stored, and those that were in flight.
-Before that, it fills the holes that the database has left among the earlier records (``holes``).
+A resumed load rewrites a few records: those since the last checkpoint, and those that were in flight. Before that, it
+rewrites any earlier records that the database has lost (``holes``).
 """
 
 from __future__ import annotations
@@ -37,8 +37,10 @@ _BEGINS_AGAIN = "--resume: the records that the load had written may be gone, so
 
 
 async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
-    """Return the configuration for the rest of the table's load; ``None`` if it is complete. A table that does not
-    exist is loaded from the start. Raises ``UsageError`` if continuing could spoil records."""
+    """Return the configuration that resumes the table's load, or ``None`` if the load is complete.
+
+    A missing table is loaded from the start. Raises ``UsageError`` if resuming could corrupt records.
+    """
     await check_not_dropped(table)
     config, description = config.without("dropdata"), table.description
     if description is None:
@@ -81,7 +83,7 @@ def _config_for_rest(table: Table, config: Config, own: Part, start: int, rest: 
 
 
 def _with_description(config: Config, description: Description) -> Config:
-    """Return the configuration with the properties of the described load. Raises ``UsageError`` if they contradict."""
+    """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
     if not description.applies_to(config) or description.workload not in ("", Description.of(config).workload):
         workload = printable(description.workload or "core")
         raise _refusal(config, f"was loaded by the workload {workload}; name that one")
@@ -100,7 +102,7 @@ def _with_description(config: Config, description: Description) -> Config:
 
 
 def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
-    """Take the range of records and the size of batches from the load's progress, unless the user names them."""
+    """Take the record range and the batch size from the checkpoints, unless the user has set them."""
     if not is_explicit(config, "insertstart") and not is_explicit(config, "insertcount"):
         firsts = {part.end: part.first for part in sorted(same, reverse=True)}
         unfinished = {end: first for end, first in firsts.items() if first_missing(parts, first) < end}
@@ -117,7 +119,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
 
 
 def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
-    """The record at which this load generator continues, by the stored progress."""
+    """Return the record at which this load generator resumes, according to the checkpoints."""
     start = first_missing(parts, own.first)
     begun = [part for part in parts if part.end == own.end and part.first <= own.first < part.next]
     if start >= own.end or (own.shards == 1 and start > own.first):
@@ -130,7 +132,7 @@ def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
 
 
 async def _are_all_gone(driver: Driver | SyncDriver, table: Table, config: Config, part: Part) -> bool:
-    """Whether the records that the part has written were all deleted or lost, or have expired."""
+    """Return whether all records that this part of the load wrote have been deleted, lost or expired."""
     written = range(part.record_at(0), part.next, part.shards * part.batch)
     try:
         share = await missing_share(driver, make_workload(config, 0), written)
@@ -142,13 +144,13 @@ async def _are_all_gone(driver: Driver | SyncDriver, table: Table, config: Confi
 
 
 async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
-    """The record at which the load continues if the database may have lost some of those before ``start``.
+    """Return the record at which to resume, moving back from ``start`` if lost records require it.
 
-    That is usually ``start``, because the job looks for holes itself, and fills them.
+    The result is usually ``start``, because the job finds and rewrites lost records itself.
     """
     own, workload = Part.of(config), make_workload(config, 0)
     stretch = stretch_of(RunSettings.from_config(config, "load"))
-    if not numbers_its_records(workload):  # they cannot be looked up, so those before a lost connection are repeated
+    if not numbers_its_records(workload):  # no lookups, so rewrite the records before a lost connection
         places = stored_suspects(table, stored_parts(table, config)).before(start).places
         places = [place for place in places if place.stop > own.first]
         return _turn_of(own, places[0].start - stretch) if places else start
@@ -164,7 +166,7 @@ async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Co
 
 
 def _turn_of(part: Part, record: int) -> int:
-    """The first record of the turn with this one. In a turn, each shard writes one batch."""
+    """Round a record number down to the start of its round. In one round, each shard writes one batch."""
     return max(part.first, record - (record - part.first) % (part.batch * part.shards))
 
 

@@ -1,7 +1,7 @@
-"""The state of a table, by which every command decides: not loaded, somebody else's, lost, incomplete or complete.
+"""Classifies a table as not loaded, someone else's, lost, incomplete or complete.
 
-It follows from the notes and the database's catalog. Whether numbered records are really there is a matter for the
-commands that can look them up (``loaded_records``).
+The state is derived from the metadata and the database's catalog. ``loaded_records`` checks whether numbered records
+actually exist.
 """
 
 from __future__ import annotations
@@ -28,32 +28,34 @@ __all__ = ["Condition", "TableState", "state_of"]
 
 class Condition(Enum):
     NOT_LOADED = auto()
-    """No load is known. The table may have records all the same, such as those of go-ycsb."""
+    """No load is recorded. The table may still have records, for example from go-ycsb."""
     FOREIGN = auto()
-    """A table of ``tables=`` exists, and is not proven to be the one that the scenario has created."""
+    """A table in ``tables=`` exists, but is not proven to have been created by the scenario."""
     LOST = auto()
-    """Something is gone that a load has written."""
+    """Tables, rows or checkpoints that a load wrote have disappeared."""
     INCOMPLETE = auto()
     COMPLETE = auto()
     CONSUMED = auto()
-    """The load was complete, and the scenario's own runs may have deleted all rows, as those of a queue do."""
+    """The load completed, but the scenario's runs may have deleted all rows, as queue consumers do."""
 
 
 class TableState(NamedTuple):
     condition: Condition
     reason: str = ""
-    """One line for the user, unless the table is complete or not loaded."""
+    """An explanation for the user. Empty if the table is complete or not loaded."""
     unwritten: range = range(0)
-    """The records that an incomplete load may not have written, if those before them are of use."""
+    """The records that an incomplete load may not have written. Set only if the preceding records are usable."""
     ownership: Ownership | None = None
-    """Set if the scenario has ``tables=``."""
+    """Which of the existing tables the scenario owns. Set only if it declares ``tables=``."""
 
 
 async def state_of(
     table: Table, config: Config, records: range | None = None, *, looks_at_tables: bool = True
 ) -> TableState:
-    """The state for a command that needs these ``records``, by default all. The table's notes must have been read.
-    Without ``looks_at_tables``, only those count. Raises ``ClusterError``."""
+    """Determine the table's load state for a command that needs ``records``, by default all.
+
+    The metadata must have been read, and is the only source unless ``looks_at_tables`` is set. Raises ``ClusterError``.
+    """
     state = _state_by_progress(table, config, records)
     catalog = table.catalog
     if not isinstance(catalog, ScenarioTables) or not catalog.names or not looks_at_tables:
@@ -99,7 +101,7 @@ def _state_by_progress(table: Table, config: Config, records: range | None) -> T
 async def _loss_of_tables(
     table: Table, config: LoadConfig, ownership: Ownership, state: TableState
 ) -> TableState | None:
-    """Compare what the notes say about a scenario's tables with the tables themselves."""
+    """Compare a scenario's tables with its metadata. Return the resulting state if anything is missing."""
     assert isinstance(table.catalog, ScenarioTables)
     if not ownership.note.is_ready:
         return (
@@ -119,11 +121,14 @@ async def _loss_of_tables(
 
 
 async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownership) -> TableState | None:
-    """Look for the records of a complete load. A scenario with a reset may begin with empty tables."""
+    """Return the table's state if the rows of a completed load are gone, or else ``None``.
+
+    A scenario that resets its data in ``before_run`` may start with empty tables.
+    """
     scenario, note, log = config.scenario, ownership.note, await table.load_log()
-    was_filled = not (note.was_left_empty or note.lacks_objects)  # an earlier release has not noted that
+    was_filled = not (note.was_left_empty or note.lacks_objects)  # earlier releases did not record this
     if was_filled and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
-        if EMPTIED in table.notes or ownership.is_of_release:  # the runs of a release have left no such note
+        if EMPTIED in table.notes or ownership.is_of_release:  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {how_to_start_anew(table)}"
             return TableState(Condition.CONSUMED, reason)
         return _lost(table, "the tables were emptied since their load")
@@ -136,7 +141,7 @@ async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownershi
 
 
 def _written_records(table: Table, config: LoadConfig) -> range:
-    """The numbers of the records of a complete load, without that of ``after_load``."""
+    """Return the record numbers of a completed load, excluding the extra number reserved for ``after_load``."""
     parts = [part for part in stored_parts(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
     return range(first, min(first_missing(parts, first), config.numbered_steps()[-1].numbers.stop))

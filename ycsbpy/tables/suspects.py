@@ -1,4 +1,4 @@
-"""The places in a load at which the database may have lost acknowledged records. ``holes`` searches them."""
+"""The record ranges in which the database may have lost acknowledged writes. ``HoleSearch`` checks them."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 __all__ = ["Suspects", "joined"]
 
 _MOST_STORED = 32
-"""The most ranges of one kind in a note, which has only a few kB. If there are more, the nearest ones are joined."""
+"""The maximum ranges per list in a checkpoint, which is limited to a few kB. Beyond that, the closest are merged."""
 
 
 def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
-    """Sort ranges, and join those that have at most ``gap`` numbers between them."""
+    """Sort ranges, and merge those that are at most ``gap`` apart."""
     result: list[range] = []
     for one in sorted(ranges, key=lambda one: one.start):
         if result and one.start <= result[-1].stop + gap:
@@ -30,12 +30,13 @@ def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
 
 @dataclass(frozen=True, slots=True)
 class Suspects:
-    """Where a load may have lost records, as ranges of their numbers."""
+    """The ranges of record numbers in which a load may have lost records."""
 
     places: Sequence[range] = ()
-    """Where a connection broke, a server changed its role, or a load ended; also holes that were found."""
+    """The ranges at which a connection broke, a server changed its role, a load ended, or a loss was found."""
     stalls: Sequence[range] = ()
-    """Where operations took long. Behind a proxy, that can be the only sign of a restart. It seldom is one."""
+    """The ranges at which operations stalled. This rarely means a restart, but behind a proxy it may be the only
+    sign."""
 
     def __bool__(self) -> bool:
         return bool(self.places or self.stalls)
@@ -45,11 +46,11 @@ class Suspects:
 
     @classmethod
     def at(cls, *records: int) -> Suspects:
-        """The places of these records."""
+        """Return one suspect range for each of the given records."""
         return cls([range(record, record + 1) for record in records])
 
     def before(self, record: int) -> Suspects:
-        """The part that concerns the records before this one."""
+        """Return the suspect ranges clipped to the records before ``record``."""
 
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
@@ -58,7 +59,7 @@ class Suspects:
 
     @classmethod
     def of_note(cls, note: Mapping[str, Any]) -> Suspects:
-        """Read the members of a progress note. Notes of earlier releases have none, and damaged ones count as none."""
+        """Parse the suspect ranges of a checkpoint. Older or corrupt checkpoints have none."""
         try:
             return cls(_ranges(note.get("suspect", ())), _ranges(note.get("stalls", ())))
         except (TypeError, ValueError, OverflowError):

@@ -1,4 +1,4 @@
-"""A table in an open database, with the notes that commands have left about it."""
+"""A table in an open database, with the metadata that commands have stored about it."""
 
 from __future__ import annotations
 
@@ -27,8 +27,10 @@ _WRITE_S, _DELETE_S = 5.0, 2.0
 
 
 class Table:
-    """Reads and writes the notes about one table. ``notes`` are those of the last ``refresh``. With
-    ``--ignore-manifest`` none is read or written."""
+    """Reads and writes the metadata entries of one table.
+
+    ``notes`` holds the entries as of the last ``refresh``. With ``--ignore-manifest``, none is read or written.
+    """
 
     def __init__(
         self, driver: DriverBase, catalog: Catalog, name: str, *, keeps_notes: bool = True, is_cached: bool = False
@@ -38,30 +40,30 @@ class Table:
         self.name = name
         self.keeps_notes = keeps_notes
         self.is_cached = is_cached
-        """Whether the database may evict the table's records and notes."""
+        """Whether the database is a cache, which may evict the table's records and metadata."""
         self.notes: dict[str, str] = {}
         self.known: dict[str, str] = {}
-        """The last text of each note that this command has read or stored."""
+        """The latest value of each metadata entry that this command has read or stored."""
         self.written: dict[str, str] = {}
-        """The notes that this command has stored."""
+        """The metadata entries that this command has written or tried to write."""
         self.silent: dict[str, str] = {}
-        """The notes of commands that seem to have been killed. One that changes shows that its command is alive."""
+        """The last heartbeats of commands that appear dead. If a heartbeat changes, its command is alive after all."""
         self.is_lost = False
-        """Whether the table was dropped or replaced while this command used it. No further note is written then."""
+        """Whether the table was dropped or replaced while this command used it. If so, no more metadata is written."""
         self.is_read_only = False
         """Whether a run has found the server read-only. A further attempt to write would look like a failover."""
         self.read_log: Callable[[str], Awaitable[LoadLog | None]] | None = None
-        """Set if the table is loaded in blocks."""
+        """The function that reads the batch log. Set only for scenarios that load in logged batches."""
         self.was_empty = False
-        """Whether the table is known to have had nobody else's data before a scenario's schema was called."""
+        """Whether the table is known to have held no foreign data before the scenario's schema function ran."""
         self.load: Disturbances | None = None
-        """Set while this command loads records that it can look up. It then goes on if the database loses data."""
+        """The failover tracker of a running load that can check its records, and so continues after a data loss."""
 
     def __str__(self) -> str:
         return f"the table {printable(self.name)}"
 
     async def refresh(self) -> None:
-        """Read the notes. Raises ``ClusterError`` if that fails: it must not look as if there were none."""
+        """Read the table's metadata. Raises ``ClusterError`` on failure, which must not look like missing metadata."""
         if not self.keeps_notes:
             return
         try:
@@ -74,11 +76,12 @@ class Table:
 
     @property
     def description(self) -> Description | None:
-        """What the last load has stored. Raises ``NotSupportedError`` if it has a newer version."""
+        """The manifest of the last load, or ``None``. Raises ``NotSupportedError`` for a newer version."""
         return Description.parse(self.notes.get(DESCRIPTION, ""), self.name)
 
     def note(self, name: str, kind: Format) -> dict[str, Any] | None:
-        """A note that is a JSON object. Raises ``NotSupportedError`` if it has a newer version."""
+        """Parse a metadata entry as a JSON object, or return ``None``. Raises ``NotSupportedError`` if it is too
+        new."""
         try:
             stored = json.loads(self.notes.get(name, ""))
         except (ValueError, RecursionError):
@@ -89,7 +92,7 @@ class Table:
         return stored
 
     async def write(self, name: str, text: str) -> str:
-        """Store a note within a few seconds. Return why that failed, or an empty string."""
+        """Store a metadata entry with a short timeout. Return the error message, or an empty string."""
         if self.is_read_only:
             return "the server is read-only"
         try:
@@ -103,7 +106,7 @@ class Table:
         return ""
 
     async def delete(self, *names: str) -> None:
-        """Delete notes, if the database answers within a few seconds."""
+        """Delete metadata entries with a short timeout, ignoring failures."""
         if self.is_read_only:
             return
         with suppress(TimeoutError):
@@ -118,11 +121,11 @@ class Table:
             await self.catalog.delete_note(self.name, name)
 
     async def load_log(self) -> LoadLog | None:
-        """Which records of a scenario's tables are committed, if the database knows. Raises ``ClusterError``."""
+        """Read the log of committed load batches, or return ``None`` if there is none. Raises ``ClusterError``."""
         return await self.read_log(self.name) if self.read_log is not None and self.keeps_notes else None
 
     async def is_empty(self) -> bool:
-        """Whether the table has no records. Raises ``ClusterError`` if it cannot be read."""
+        """Return whether the table has no records. Raises ``ClusterError`` if it cannot be read."""
         try:
             with reading_the_leader():
                 return await self.catalog.is_empty(self.name)

@@ -1,7 +1,7 @@
-"""Lets the commands that write to a table notice each other.
+"""Heartbeats, through which the commands that write to a table detect each other.
 
-Each keeps a note about itself, and rewrites it once a second. A command whose note does not change for a few seconds
-was killed. Nobody is refused or admitted by a clock's time, because the clocks of machines differ.
+Each command rewrites its own metadata entry once a second. A command whose entry stays unchanged for a few seconds
+counts as dead. Admission never depends on timestamps, because the clocks of machines differ.
 """
 
 from __future__ import annotations
@@ -38,8 +38,7 @@ FORMAT = Format("user of a table", key="format")
 
 BEAT_S = 1.0
 SILENT_S = 3.5
-"""A command whose note stays the same for this long counts as killed."""
-"""The title of the problem of a command whose note has gone."""
+"""A command counts as dead if its heartbeat does not change for this long."""
 _LOOK_S = 0.2
 _READ_S = 5.0
 _FEW_NOTES = 32
@@ -50,27 +49,27 @@ _WRITES_LOST = "the database has lost writes that it had acknowledged, as after 
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """A command that writes to a table."""
+    """A command that writes to a table, as stored in its heartbeat. The field names are JSON keys."""
 
     command: str
     records: dict[str, str] = field(default_factory=dict)
-    """The properties that say what its records look like; empty if it does not know."""
+    """The properties that define the command's record format; empty if unknown."""
     numbers: bool = False
-    """Whether it inserts after the last record or deletes the first one. It then assumes that nobody else does."""
+    """Whether the command appends records or deletes the oldest ones, assuming that no other command does."""
     shard: int = 0
     group: str = ""
-    """Equal for the shards of one run."""
+    """An identifier that all shards of one run share."""
     host: str = field(default_factory=socket.gethostname)
     pid: int = field(default_factory=os.getpid)
     is_admitted: bool = False
-    """False while it waits to see whether another command is alive."""
+    """Whether the command may write. False while it waits to see whether a conflicting command is alive."""
     written_s: float = 0.0
 
     def __str__(self) -> str:
         return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
 
     def contradicts(self, other: User) -> str:
-        """What ``other`` does that this command cannot run beside; empty if it can."""
+        """Describe what ``other`` is doing that conflicts with this command; empty if both can run together."""
         if other.command == "drop":
             return "is dropping it"
         doing = "is loading it" if other.command == "load" else "is writing to it"
@@ -83,13 +82,13 @@ class User:
         return ""
 
     def collides(self, other: User) -> bool:
-        """Whether both would take the same numbers of records."""
+        """Return whether both commands would insert or delete the same record numbers."""
         are_shards = self.group == other.group and self.shard != other.shard
         return self.numbers and other.numbers and not are_shards
 
 
 def users_of(table: Table) -> dict[str, User]:
-    """The users in the table's notes, by the names of these. Some may have been killed."""
+    """Return the commands that have a heartbeat on the table, by entry name. Some may be dead."""
     users, usual = {}, User("")
     for name in table.notes:
         stored = table.note(name, FORMAT) if name.startswith(_PREFIX) else None
@@ -110,9 +109,9 @@ def _users_to_watch(table: Table, matters: Callable[[User], bool], own: str) -> 
 
 
 async def _first_alive(table: Table, matters: Callable[[User], bool], own: str = "") -> User | None:
-    """Watch the users that matter, and return the first one that proves to be alive. This only reads.
+    """Poll the heartbeats of the commands selected by ``matters``, and return the first command seen alive.
 
-    Of two commands that wait for each other, the one whose note has the smaller name goes on.
+    Nothing is written. If two commands wait for each other, the one with the smaller entry name proceeds.
     """
     first_seen: dict[str, User] = {}
     deadline = time.monotonic() + SILENT_S
@@ -130,7 +129,7 @@ async def _first_alive(table: Table, matters: Callable[[User], bool], own: str =
 
 
 async def check_not_dropped(table: Table) -> None:
-    """Raise ``UsageError`` if a command is dropping the table, and ``RunError`` if one was interrupted at that."""
+    """Raise ``UsageError`` if the table is being dropped, and ``RunError`` if a drop was interrupted."""
     if DROPPING not in table.notes:
         return
     if (other := await _first_alive(table, lambda user: user.command == "drop")) is not None:
@@ -142,7 +141,7 @@ async def check_not_dropped(table: Table) -> None:
 
 
 async def check_not_used(table: Table, user: User) -> None:
-    """Raise ``UsageError`` if a living command contradicts this one, which has not written its note yet."""
+    """Raise ``UsageError`` if a live command conflicts with this one. Call this before the first heartbeat."""
     if (other := await _first_alive(table, lambda other: bool(user.contradicts(other)))) is not None:
         raise _refusal(table, other, user.contradicts(other))
 
@@ -152,7 +151,10 @@ def _refusal(table: Table, other: User, doing: str) -> UsageError:
 
 
 class Presence:
-    """The note of this command. It is read before it is renewed: if it has gone, so may have the records."""
+    """Maintains this command's heartbeat in the table's metadata.
+
+    The heartbeat is read before it is renewed: if it has disappeared, records may have been lost too.
+    """
 
     def __init__(self, table: Table, user: User, report: Report, stop: StopSignal) -> None:
         self.name = _PREFIX + secrets.token_hex(8)
@@ -160,11 +162,11 @@ class Presence:
         self._seen: dict[str, User] = {}
         self._told_kinds: set[str] = set()
         self._is_listed = False
-        """Whether the catalog has shown this note. Not every driver for TiKV can list notes."""
+        """Whether the catalog has listed this heartbeat. Some TiKV drivers cannot list metadata entries."""
         self._was_described = False
         self._acknowledged = 0.0
         self._unanswered: set[float] = set()
-        """The times in the notes that the database may have: the last one that it has acknowledged, and these."""
+        """The timestamps of unacknowledged heartbeat writes, which the database may or may not have applied."""
         self._entered_s = self._renewed_s = time.monotonic()
         self._beats = 0
         self._lock = asyncio.Lock()
@@ -178,7 +180,7 @@ class Presence:
             self._acknowledged, self._renewed_s = stamp, began_s
 
     async def enter(self) -> None:
-        """Admit this command to the table. Raises ``UsageError`` if a living command contradicts it."""
+        """Register this command as a writer. Raises ``UsageError`` if a live command conflicts with it."""
         table, user = self._table, self._user
         await table.refresh()  # after writing, so that at least one of two commands sees the other
         other = await _first_alive(table, lambda other: bool(user.contradicts(other)), self.name)
@@ -191,26 +193,26 @@ class Presence:
         self._warn_of_collision()
 
     async def beat(self) -> None:
-        """Read the notes, and renew that of this command. The more shards there are, the more rarely each one reads."""
+        """Read the metadata and renew the heartbeat. With many shards, each reads less often."""
         async with self._lock:
             self._beats += 1
             is_turn = self._beats % (1 + len(self._table.notes) // _FEW_NOTES) == 0
             if self._user.is_admitted and (is_turn or self._is_overdue()):
                 if not await self.look(_READ_S):
-                    return  # a new note would hide that the old one has gone
+                    return  # a new heartbeat would hide the loss of the old one
                 self._warn_of_collision()
                 await self._forget_killed()
             await self.write()
 
     async def check(self) -> None:
-        """Raise ``RunError`` if the table is no longer this command's."""
+        """Raise ``RunError`` if another command has taken over the table."""
         if self._table.keeps_notes and self._is_overdue():
             await self.beat()
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
     async def look_between_beats(self) -> None:
-        """Look now. A beat at the same time would change the note while it is read."""
+        """Poll the metadata now, holding the lock so that no heartbeat is written during the read."""
         async with self._lock:
             await self.look(_READ_S)
 
@@ -218,12 +220,12 @@ class Presence:
         return time.monotonic() > self._renewed_s + SILENT_S / 2
 
     async def look(self, seconds: float) -> bool:
-        """Read the notes, and stop the command if its table is lost. Return whether they could be read."""
+        """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
         expected = set(self._table.known)
         try:
             async with asyncio.timeout(seconds):
                 await self._table.refresh()
-                if self._is_outdated():  # a replica may have answered
+                if self._is_outdated():  # the response may have come from a replica
                     await asyncio.sleep(BEAT_S)
                     await self._table.refresh()
         except (YcsbpyError, TimeoutError):
@@ -235,8 +237,10 @@ class Presence:
         return True
 
     async def _load_goes_on(self) -> bool:
-        """Whether the database has lost notes of a load that can find its lost records afterwards. They are stored
-        again, so that ``--resume`` knows the table."""
+        """Restore metadata that a failover has lost during a load, and return whether that was done.
+
+        This applies only to loads that can check their records afterwards. ``--resume`` needs the restored entries.
+        """
         table, load = self._table, self._table.load
         if load is None or DROPPING in table.notes or (table.description is not None and not self._is_described()):
             return False
@@ -252,9 +256,9 @@ class Presence:
         return True
 
     async def _restore(self, expected: set[str]) -> None:
-        """Store the notes again that a cache has evicted."""
+        """Rewrite the metadata entries that a cache has evicted."""
         table = self._table
-        # Store the description last: as long as it is missing, the next look restores the notes again.
+        # Store the manifest last: while it is missing, the next poll restores the entries again.
         for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
@@ -262,7 +266,7 @@ class Presence:
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
     def _check_own_note(self) -> None:
-        """Stop the command or warn, if its note or the table's description is gone, or its note has gone back."""
+        """Stop the command or warn if the heartbeat or manifest is gone, or the heartbeat was rolled back."""
         table, is_described = self._table, self._is_described()
         is_gone = self.name not in table.notes and (DROPPING in table.notes or not table.is_cached)
         if is_gone or (self._was_described and not is_described):
@@ -275,12 +279,12 @@ class Presence:
         self._was_described = is_described
 
     def _is_outdated(self) -> bool:
-        """Whether the database shows an older note of this command than the last one that it has acknowledged."""
+        """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
         own = users_of(self._table).get(self.name)
         return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unanswered
 
     def _is_described(self) -> bool:
-        """Whether the table has a description, with records like those of this command."""
+        """Return whether the table has a manifest that matches this command's record format."""
         stored = self._table.description
         return stored is not None and not self._user.contradicts(User("load", stored.shape))
 
@@ -302,7 +306,7 @@ class Presence:
             self._stop.request(TABLE_LOST)
 
     async def _forget_killed(self) -> None:
-        """Delete old notes that do not change. Their time alone may be that of a wrong clock."""
+        """Delete heartbeats that are both old and unchanging. An old timestamp alone may be due to clock skew."""
         if time.monotonic() > self._entered_s + SILENT_S:
             same = {name: user for name, user in users_of(self._table).items() if self._seen.get(name) == user}
             old = [name for name, user in same.items() if name != self.name and user.written_s < time.time() - _OLD_S]
@@ -328,8 +332,10 @@ class Presence:
 async def using(
     table: Table, user: User, report: Report = lambda _: None, stop: StopSignal | None = None
 ) -> AsyncIterator[Presence]:
-    """Let other commands see this one while the block runs. Raises ``UsageError`` if one of them contradicts it. If
-    the table is lost meanwhile, this is reported, and ``stop`` is requested."""
+    """Keep a heartbeat on the table within the context. Raises ``UsageError`` if another command conflicts.
+
+    If the table is dropped or lost meanwhile, report a problem and request ``stop``.
+    """
     presence = Presence(table, user, report, stop or StopSignal())
     if not table.keeps_notes:
         yield presence
@@ -350,7 +356,7 @@ async def using(
 
 @asynccontextmanager
 async def each_second(work: Callable[[], Awaitable[object]]) -> AsyncIterator[None]:
-    """Renew a note while the block runs."""
+    """Call ``work`` once a second for the duration of the context."""
     ended = asyncio.Event()
 
     async def repeat() -> None:
@@ -364,7 +370,7 @@ async def each_second(work: Callable[[], Awaitable[object]]) -> AsyncIterator[No
         yield
     finally:
         ended.set()
-        await asyncio.wait([repeating], timeout=BEAT_S)  # a write in flight could bring the note back
+        await asyncio.wait([repeating], timeout=BEAT_S)  # a write in flight could recreate a deleted entry
         repeating.cancel()
 
 

@@ -1,4 +1,4 @@
-"""Chooses the ``Life`` of a workload. The code for scenarios is imported only if there is a scenario."""
+"""Selects the ``Life`` for a workload. Scenario support is imported only when it is needed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["life_of", "open_table"]
 
 
 def life_of(source: Workload | Config) -> Life:
-    """The life of a workload, or of the one that a configuration names."""
+    """Return the data lifecycle hooks for a workload, or for the workload that a configuration names."""
     config = source if isinstance(source, Config) else getattr(source, "config", None)
     if not isinstance(config, LoadConfig):
         return Life()
@@ -30,5 +30,5 @@ def life_of(source: Workload | Config) -> Life:
 
 
 def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
-    """The table of a configuration, or the one with this name; ``None`` if the driver has no catalog."""
+    """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
     return life_of(config).open_table(driver, config, name)

@@ -1,4 +1,4 @@
-"""What this package needs to know about the job that uses a table."""
+"""The view of a job that the ``tables`` package needs, which avoids importing ``jobs``."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ if TYPE_CHECKING:
 __all__ = ["Report", "Share", "Work"]
 
 Report = Callable[[Problem], None]
-"""Shows a problem now, and keeps it for the report."""
+"""A callback that shows a problem now, and keeps it for the report."""
 Share = Callable[[Any], Awaitable[Any]]
-"""Waits for all workers, and returns the value of the first one; ``None`` if that has ended."""
+"""A callback that broadcasts the first worker's value to all workers. It returns ``None`` if that worker has exited."""
 
 
 class Work(Protocol):
