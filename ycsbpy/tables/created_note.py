@@ -1,4 +1,4 @@
-"""The note that says what a scenario's load has created."""
+"""The metadata entry that lists the database objects created by a scenario's load."""
 
 from __future__ import annotations
 
@@ -20,37 +20,41 @@ FORMAT = Format("note of a scenario's tables", key="format")
 
 
 class Stage(Enum):
-    """How far the schema has come."""
+    """The progress of creating a scenario's schema."""
 
     NONE = auto()
-    """It has failed, or its tables are being dropped."""
+    """There is no usable schema: its creation failed, or its tables are being dropped."""
     BEGUN = auto()
-    """Its load has not yet noted what it has created, and may have been killed."""
+    """Schema creation has started, but its objects are not recorded yet. The load may have been killed."""
     READY = auto()
 
 
 @dataclass(frozen=True, slots=True)
 class CreatedNote:
+    """The stored list of the tables and other objects that a scenario has created, and therefore owns."""
+
     tables: Mapping[str, str] = field(default_factory=dict)
-    """The identities of the tables of ``tables=``."""
+    """Maps each table in ``tables=`` to its identity, which distinguishes it from a later table of the same name."""
     objects: Sequence[DatabaseObject] = ()
-    """What else the schema and ``after_load`` have created."""
+    """The other objects, such as indexes and views, that the schema and ``after_load`` have created."""
     stage: Stage = Stage.NONE
     lacks_objects: bool = False
-    """Whether the load was that of a release before 0.6.0, which noted only ``tables``."""
+    """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
     was_left_empty: bool = False
-    """Whether the last load has written nothing into ``tables``, so that it is no loss if they are empty."""
+    """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
     sent: frozenset[str] | None = frozenset()
-    """As ``Rights.sent_before``."""
+    """Checksums of the DDL statements that ``after_load`` has already sent; ``None`` if they were not recorded."""
     mistaken: frozenset[str] = frozenset()
-    """As ``Rights.mistaken``, after the schema."""
+    """The user's existing tables that the scenario's schema tried to create."""
     checksums: Mapping[str, str] | None = field(default_factory=dict)
-    """Of the source code of ``schema`` and of ``after_load``, when these last ran. ``None`` in a note of a release
-    before 0.7.0, which may list objects of the user (``released_notes.py``)."""
+    """Checksums of the source code of ``schema`` and ``after_load`` when they last ran.
+
+    ``None`` before version 0.7.0, whose predecessors may also have listed the user's objects (``released_notes.py``).
+    """
     planned_tables: Sequence[str] = ()
-    """The names of ``tables=``, while the schema is creating them."""
+    """The names of the tables that the schema is about to create."""
     planned_properties: Mapping[str, str] = field(default_factory=dict)
-    """The sizes and parameters that the user gave to the load, in case it stops before it stores its manifest."""
+    """The user's sizes and parameters, kept for ``--resume`` in case the load stops before it stores its manifest."""
 
     @property
     def is_ready(self) -> bool:
@@ -58,7 +62,7 @@ class CreatedNote:
 
     @classmethod
     def parse(cls, text: str, table: str) -> CreatedNote | None:
-        """``None`` if the text is no such note. Raises ``NotSupportedError`` for a newer version."""
+        """Parse the entry, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
             FORMAT.version_of(stored, f"table {printable(table)}")
@@ -79,7 +83,7 @@ class CreatedNote:
             return None
 
     def text(self) -> str:
-        """The form in which it is stored."""
+        """Serialise the entry as JSON."""
         members = {
             "tables": self.tables,
             "objects": [each._asdict() for each in self.objects],

@@ -85,7 +85,7 @@ class _FirstKeysCounted(Exception):  # noqa: N818  not an error
 
 
 class Deletion:
-    """Drops one table, keeping foreign keys that merely share its prefix. The table's metadata must have been read."""
+    """Drops one table, keeping unrelated keys that share its prefix. The table's metadata must have been read."""
 
     def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
         self._life = life_of(config)

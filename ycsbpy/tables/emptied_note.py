@@ -1,4 +1,4 @@
-"""Notes why a scenario's tables may be empty, so that the next run can tell a consumed queue from lost data."""
+"""Records why a scenario's tables may be empty, so that the next run can distinguish a drained queue from data loss."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ _LOOK_S = 5.0
 
 
 async def note_start_of_run(table: Table) -> None:
-    """Note that this run may empty the tables. That is done in advance, because the run may be killed."""
+    """Record that this run may empty the tables. This is done in advance, because the run may be killed."""
     await table.write(EMPTIED, _TEXT)
 
 
 async def note_end_of_run(table: Table) -> None:
-    """Keep the note only if the tables are empty. Raises ``ClusterError`` and ``TimeoutError``."""
+    """Remove the "emptied" marker unless the tables are empty. Raises ``ClusterError`` or ``TimeoutError``."""
     if EMPTIED not in table.written or table.is_lost:
         return
     async with asyncio.timeout(_LOOK_S):
         if not await table.is_empty():
             await table.delete(EMPTIED)
-        if await table.is_empty():  # another load generator may have deleted the note, or the last row just now
+        if await table.is_empty():  # another load generator may have just deleted the marker or the last row
             await table.write(EMPTIED, _TEXT)
 
 

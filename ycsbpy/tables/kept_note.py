@@ -1,7 +1,7 @@
-"""The note about the objects that a scenario may have created, but does not own. A drop keeps and names them.
+"""Records the objects that a scenario may have created but does not own. A drop keeps and lists them.
 
-These objects outlive a drop, and a sweep meets them under other values of ``table``. So the note is stored under a name
-that depends only on the scenario's name.
+These objects outlive a drop, and a sweep encounters them under other values of ``table``. So the metadata entry's
+location depends only on the scenario's name.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _NAME = "kept"
 
 
 class Reason(Enum):
-    """Why an object is kept. The note stores the names, and messages show the values."""
+    """The reason why a drop keeps an object. The member names are stored, and the values appear in messages."""
 
     BEFORE_RUN = "which before_run has created"
     UNLISTED = "which a load before version 0.6.0 may have created"
@@ -35,7 +35,7 @@ class Reason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def allows(self, purpose: Purpose) -> bool:
-        """Whether the statements of such a function may drop, empty or replace the object."""
+        """Return whether a scenario function of this kind may drop, truncate or replace the kept object."""
         if self is Reason.DOUBTFUL:
             return purpose is Purpose.BEFORE_RUN
         return self in (Reason.BEFORE_RUN, Reason.UNLISTED)
@@ -45,14 +45,16 @@ Kept = dict[DatabaseObject, Reason]
 
 
 class KeptNote:
+    """Reads and writes the list of objects that dropping a scenario must keep."""
+
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
-        schema, dot, _ = table.rpartition(".")  # the notes are in the schema of the table
+        schema, dot, _ = table.rpartition(".")  # metadata is stored in the table's schema
         self._place = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
         self._catalog, self._scenario, self._may_write = catalog, scenario, may_write
         self._entries: Kept | None = None
 
     async def read(self) -> Kept:
-        """Raises ``NotSupportedError`` if the note has a newer version."""
+        """Read the kept objects and their reasons. Raises ``NotSupportedError`` for a newer version."""
         if self._entries is None:
             self._entries = self._parse((await self._catalog.notes(self._place)).get(_NAME, ""))
         return dict(self._entries)

@@ -1,7 +1,7 @@
-"""The stored progress of a scenario's load that has an order: several steps, or ``after_load``.
+"""Checkpoints for a scenario's load that has several steps, or ``after_load``.
 
-Its numbers are those of ``scenario/load_steps.py``. They mean something else after a change of the steps, so each note
-names the steps with their counts.
+Records are numbered consecutively across the steps (``scenario/load_steps.py``). Changing the steps changes what the
+numbers mean, so each checkpoint lists the steps and their counts.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ __all__ = ["StepsKeeper", "added_steps_text", "check_same_steps", "unfinished_st
 
 
 class StepsKeeper(ProgressKeeper):
-    """Stops before the number of ``after_load``, until ``finish`` is called."""
+    """The checkpointer for a multi-step load. The load stays incomplete until ``finish`` confirms ``after_load``."""
 
     has_order = True
 
@@ -37,18 +37,22 @@ class StepsKeeper(ProgressKeeper):
         self._end_of_records = load.config.numbered_steps()[-1].numbers.stop
 
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
-        """The progress of loads with other counts would be taken for that of this one."""
+        """Start checkpointing, and delete checkpoints with other record counts, which could be confused with this
+        load."""
         others = stored_parts(self._table, self._config)
         await super().begin(seed, say, warn)
         await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
 
     async def finish(self) -> None:
-        """Store that the load is complete."""
+        """Store the checkpoint that marks the load as complete."""
         self._next = self.part.end
         await self._write_soon()
 
     async def take_back_lost_blocks(self) -> int:
-        """Call this when all records were acknowledged. Return how many of them the log of blocks does not have."""
+        """Rewind the checkpoint to the first batch missing from the batch log, and return the number of lost records.
+
+        Call this after all records were acknowledged.
+        """
         log = await self._table.load_log() if self.has_log else None
         missing = [] if log is None else log.missing(range(self._end_of_records))
         if missing:
@@ -70,8 +74,10 @@ def _counts(config: LoadConfig) -> list[list[str | int]]:
 
 
 def check_same_steps(table: Table, config: LoadConfig) -> None:
-    """Raise ``UsageError`` unless the scenario can continue the table's load. A load that has begun with one step is
-    continued as the first step, if that has as many records."""
+    """Raise ``UsageError`` if the scenario's load steps differ from those in the checkpoint.
+
+    A single-step load can be resumed as the first of several steps, if the record counts match.
+    """
     counts = _counts(config)
     parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
     was_extended = not config.has_order and any(part.recordcount == counts[0][1] for part in parts.values())
@@ -89,8 +95,10 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
 
 
 def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str:
-    """Say what the scenario's load does now that the table's load has not done; empty if there is nothing. A step may
-    have been renamed or removed."""
+    """Describe load work that was added to the scenario after the table was loaded; empty if there is none.
+
+    Renamed and removed steps are tolerated.
+    """
     assert table.description is not None
     as_loaded = config.with_value("recordcount", table.description.properties["recordcount"], "")
     now = _counts(cast("LoadConfig", as_loaded))
@@ -115,18 +123,19 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
 
 
 def _noted_steps(table: Table) -> list[Any] | None:
-    """The names and counts of the steps in the stored progress; ``None`` if the load has no order."""
+    """Return the step names and counts from the checkpoint, or ``None`` if it lists no steps."""
     notes = (table.note(name, FORMAT) or {} for name in table.notes if name.startswith(PREFIX))
     return next((note["steps"] for note in notes if "steps" in note), None)
 
 
 def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
-    """Say where the table's load has ended, if it has an order and is unfinished. No first part of it is of any use."""
+    """Describe where an unfinished multi-step load stopped, or return an empty string. Its partial data are
+    unusable."""
     steps, number = _noted_steps(table), first_missing(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
     place = "before the end of after_load"
-    with suppress(TypeError, ValueError):  # the note is damaged
+    with suppress(TypeError, ValueError):  # the checkpoint is corrupt
         for name, count in steps:
             if number < count:
                 position = f"at record {number:,} of {count:,} of" if number else "in"

@@ -1,11 +1,11 @@
-"""When the load of a scenario counts as complete, and how ``--resume`` continues one that does not.
+"""Decides whether a scenario's load is complete, and where ``--resume`` continues it.
 
-A scenario's records cannot be looked up. So only two things prove that they are there: a load that nothing has
-disturbed, or a log of blocks that the database commits together with the records. A disturbed load without such a log
-takes all of its progress back (``load_progress``).
+A scenario's records cannot be looked up. Only two things prove that they exist: a load without any sign of a failover,
+or a batch log that is committed together with the records. After a possible failover, a load without a batch log resets
+its checkpoint to the start (``load_progress``).
 
-Without the log, ``--resume`` has to write records again that may be there. It then refuses each call that is not safe
-to send twice (``scenario/repeating.py``).
+Without the log, ``--resume`` must rewrite records that may already exist. It then rejects every call that is not
+idempotent (``scenario/repeating.py``).
 """
 
 from __future__ import annotations
@@ -43,14 +43,14 @@ __all__ = [
 
 
 class Rest(NamedTuple):
-    """Where a continued load begins, and whether it may meet records that it has to write again."""
+    """The record at which a load resumes, and whether it may rewrite existing records."""
 
     start: int
     repeats: bool = False
 
 
 def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> str:
-    """Advice for a load that cannot be continued. ycsbpy can delete only named tables, and what calls on keys write."""
+    """Return advice on restarting a load from scratch. ycsbpy can delete only declared tables and key-value data."""
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names:
@@ -59,14 +59,13 @@ def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> st
 
 
 async def why_log_proves_nothing(table: Table) -> str:
-    """Why the log of a table's load can differ from the tables after a crash; empty if it cannot."""
+    """Return why the batch log may disagree with the tables after a crash, or an empty string if it is reliable."""
     assert isinstance(table.catalog, ScenarioTables)
     return await table.catalog.own.why_not_durable(table.catalog.names)
 
 
 async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, start: int) -> Rest:
-    """What is left of the part ``own``, whose stored progress ends at the record ``start``. Raises ``UsageError`` if
-    the load cannot be continued."""
+    """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
     parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
     log = await table.load_log()
     was_disturbed = any(place.stop > own.first + 1 for place in stored_suspects(table, parts).places)
@@ -79,12 +78,12 @@ async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, star
     if start == own.end:
         return Rest(start)
     if isinstance(table.catalog, ScenarioTables) and await table.catalog.own.is_spread():
-        return Rest(own.first, repeats=True)  # one server can go back in time while that with the notes does not
+        return Rest(own.first, repeats=True)  # one server can lose writes while the metadata's server does not
     return Rest(start, repeats=not _has_ended_exactly(table, parts, own, start))
 
 
 async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
-    """Raise ``UsageError`` if the tables were emptied since their load. A load would pass over the logged blocks."""
+    """Raise ``UsageError`` if the tables were emptied since their load. A new load would skip the logged batches."""
     log = await table.load_log()
     if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
@@ -119,13 +118,13 @@ async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own:
 
 
 def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
-    """Whether the log has blocks of a step, but not all blocks of the steps before it."""
+    """Return whether the batch log shows that a step has started although an earlier step is incomplete."""
     begun = [step.numbers.start for step in steps if log.missing(step.numbers) != [step.numbers] and step.numbers]
     return bool(begun and log.missing(range(begun[-1])))
 
 
 def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: int) -> bool:
-    """Whether the earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
+    """Return whether earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
     if own.shards > 1:
         parts = {name: part for name, part in parts.items() if part.shards != own.shards or part.shard == own.shard}
     furthest = {name: part for name, part in parts.items() if part.next >= start}
@@ -137,7 +136,7 @@ def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: i
 
 
 class RefusedCalls(Silent):
-    """Ends a continued load whose step has made a call that is not safe to send twice."""
+    """Stops a resumed load when it attempts a call that is not idempotent."""
 
     def __init__(self, table: Table | None, stop: StopSignal) -> None:
         self._table, self._stop = table, stop
@@ -147,7 +146,7 @@ class RefusedCalls(Silent):
             self._stop.request(REFUSED_CALL)
 
     def check(self, summary: Summary) -> None:
-        """Raise ``UsageError`` if the phase has met such a call."""
+        """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
         if (refusal := _find_refusal(summary.errors)) is not None:
             advice = how_to_start_anew(self._table, has_only_keys=refusal.error == CHANGES_KEY)
             raise UsageError(

@@ -1,10 +1,10 @@
-"""Knows which objects of a database belong to a scenario.
+"""Determines which database objects belong to a scenario.
 
-There is one rule: a scenario owns the tables of ``tables=`` that it has created, and whatever else its schema or
+There is one rule: a scenario owns the tables in ``tables=`` that it has created, and whatever else its schema or
 ``after_load`` has newly created. A rename or a move never changes the owner. Everything else belongs to the user.
 
-The note ``created`` has the identity of each owned object. ``scenario_schema.py`` adds objects to that note, and
-``scenario_drop.py`` deletes only those whose identity still matches.
+The metadata entry ``created`` holds the identity of each owned object. ``scenario_schema.py`` adds objects to that
+entry, and ``scenario_drop.py`` deletes only those whose identity still matches.
 """
 
 from __future__ import annotations
@@ -34,21 +34,22 @@ __all__ = ["Inventory", "Ownership", "guarded", "listed"]
 
 @dataclass(frozen=True, slots=True)
 class Ownership:
-    """Which of a scenario's tables its load has created, by the note, and which exist in the database."""
+    """A comparison of the tables that a scenario is recorded to have created with those that exist now."""
 
     note: CreatedNote
-    """The ``stored`` note without the objects that an earlier release has wrongly listed; empty if none is stored."""
+    """The recorded objects, without those that an earlier release listed wrongly; empty if nothing is recorded."""
     stored: CreatedNote | None
     disowned: Kept
-    """The objects of the ``stored`` note that are not in ``note``."""
+    """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
     is_described: bool
-    """Whether a load of the scenario has come past its schema."""
+    """Whether a manifest exists, which means that a load got past creating the schema."""
     present: Mapping[str, str]
-    """The identities of the scenario's tables that exist now."""
+    """Maps each of the scenario's tables that currently exists to its identity."""
     ours: Sequence[str]
-    """Those of them that are proven to be the created ones."""
+    """The existing tables that the scenario is proven to have created."""
     missing: Sequence[str]
-    """The tables that must exist after the schema, and do not. A prefix of keys exists only with keys."""
+    """The declared tables that do not exist. Recorded key prefixes are exempt, as they exist only while they have
+    keys."""
 
     @property
     def foreign(self) -> list[str]:
@@ -61,12 +62,12 @@ class Ownership:
 
     @property
     def is_of_release(self) -> bool:
-        """Whether a release before 0.7.0 has written the note."""
+        """Whether a release before 0.7.0 wrote the list of created objects."""
         return self.stored is not None and self.stored.checksums is None
 
 
 class Inventory:
-    """Reads and writes the notes about a scenario's objects, and compares them with the database."""
+    """Reads and writes the metadata about a scenario's objects, and compares it with the database."""
 
     def __init__(
         self, catalog: Catalog, own: OwnTables, table: str, workload: ScenarioWorkload, *, keeps_notes: bool
@@ -79,11 +80,11 @@ class Inventory:
         """The tables that did not exist when a run without a load began."""
         self._serials_before_run: Collection[str] = ()
         self._last_note = ""
-        """The note of the created tables, as this command has last read or written it."""
+        """The serialised list of created objects, as this command last read or wrote it."""
         self._unstored: CreatedNote | None = None
-        """With ``--ignore-manifest``, only this command knows what its schema has created."""
+        """The list of created objects with ``--ignore-manifest``, when it is kept only in memory."""
 
-    # -- the note
+    # -- the list of created objects
 
     async def notes(self) -> dict[str, str]:
         notes = await self.catalog.notes(self.table)
@@ -101,15 +102,17 @@ class Inventory:
             self._unstored = note
 
     async def restore_note(self) -> None:
-        """Store the note of the created tables again if the database has lost it, as Redis does in a restart. What
-        a command has written since then can be dropped, and the next load replaces it."""
+        """Rewrite the list of created objects if the database has lost it, as Redis does on a restart.
+
+        Data written since the loss can then be dropped, and the next load replaces it.
+        """
         if not self._last_note or CREATED in await self.notes():
             return
         state = await self._ownership_by(CreatedNote.parse(self._last_note, self.table), "")
         if state.ours:
             await self.write(replace(state.note, stage=Stage.NONE))
 
-    # -- whose the objects are
+    # -- ownership
 
     async def ownership(self) -> Ownership:
         notes, table = await self.notes(), self.table
@@ -137,7 +140,8 @@ class Inventory:
         return Ownership(note, stored, disowned, bool(description), present, ours, missing)
 
     async def checked_objects(self, state: Ownership) -> tuple[CreatedNote, Kept]:
-        """The note with only those objects that are still proven, and the existing objects that a drop has to keep."""
+        """Verify the recorded objects against the database. Return those still owned, and those that a drop must
+        keep."""
         own = self.own
         if not own.has_objects:
             return state.note, {}
@@ -162,12 +166,12 @@ class Inventory:
         return rights
 
     async def foreign_serials(self, state: Ownership) -> set[str]:
-        """The serial numbers of the user's tables. A rename does not change them."""
+        """Return the database's internal ids of the user's tables. A rename does not change these ids."""
         identities = [*(state.present[name] for name in state.ours), *(each.identity for each in state.note.objects)]
         return await self.own.serials() - {"", *map(self.own.serial_of, identities)}
 
     async def without_renamed(self, names: Sequence[str], foreign_serials: Collection[str]) -> list[str]:
-        """Leave out the names that a table of the user has taken."""
+        """Filter out the names to which one of the user's tables has been renamed."""
         present = await self.own.identities(names) if foreign_serials else {}
         return [name for name in names if self.own.serial_of(present.get(name, "")) not in foreign_serials]
 
@@ -181,7 +185,7 @@ class Inventory:
                 self.absent = absent
 
     async def claim_appeared(self) -> None:
-        """Note the tables that have come into being since ``watch_absent_tables``, so that they can be dropped."""
+        """Record the tables created since ``watch_absent_tables`` as owned, so that they can be dropped."""
         names = list(await self.own.identities(sorted(self.absent)))
         if appeared := await self.own.claim(await self.without_renamed(names, self._serials_before_run)):
             note = (await self.ownership()).note
@@ -190,7 +194,7 @@ class Inventory:
     # -- messages
 
     async def why_foreign(self, state: Ownership) -> str:
-        """Say that some tables are not proven to be ours."""
+        """Return a message that explains why some existing tables do not count as the scenario's."""
         names = self.names_text(state.foreign)
         if state.note.stage is Stage.BEGUN:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
@@ -204,7 +208,7 @@ class Inventory:
         return reason
 
     async def refusal(self, state: Ownership, consequence: str) -> UsageError:
-        """The error for tables that are not proven to be ours, with the command or statement that deletes them."""
+        """Build the error for tables that the scenario does not own, including how to delete them."""
         _, kept = await self.checked_objects(state)
         if interrupted := [str(each) for each, reason in kept.items() if reason is Reason.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
@@ -215,9 +219,9 @@ class Inventory:
         return UsageError(f"{await self.why_foreign(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _other_owner(self, state: Ownership) -> str:
-        """The value of ``table`` whose note proves the foreign tables; empty if there is none."""
+        """Return the ``--table`` value of another load that owns the conflicting tables, or an empty string."""
         foreign = {name: state.present[name] for name in state.foreign}
-        with suppress(ClusterError, UsageError):  # the user may not read the notes
+        with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (await self.own.other_notes(self.table, CREATED)).items():
                 note = CreatedNote.parse(text, other)
                 if note is not None and len(await self.own.proven(note.tables, foreign)) == len(foreign):
@@ -229,7 +233,7 @@ class Inventory:
 
 
 def listed(kind: str, names: Sequence[str]) -> str:
-    """Such as ``the indexes a, b``."""
+    """Format object names for a message, such as ``the indexes a, b``."""
     if len(names) > 1 and not kind.endswith("s"):
         kind = f"{kind}s".replace("xs", "xes").replace("cys", "cies")
     return f"the {kind} {', '.join(printable(name, 300) for name in names)}"
@@ -237,7 +241,7 @@ def listed(kind: str, names: Sequence[str]) -> str:
 
 @contextmanager
 def guarded(guard: Guard) -> Iterator[None]:
-    """Let the sessions in the block ask this guard. Its refusal is no failure of the scenario's function."""
+    """Check all statements within the context with ``guard``. A rejection raises ``UsageError``, not ``RunError``."""
     token = GUARD.set(guard)
     try:
         yield

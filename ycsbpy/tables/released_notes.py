@@ -1,6 +1,7 @@
-"""Reads the notes of earlier releases by today's rule of ownership, with the scenario's source code as the evidence.
+"""Applies the current ownership rule to the metadata of earlier releases, using the scenario's source as evidence.
 
-That evidence never makes an object the scenario's. It only takes objects out of a note, or names what a drop keeps.
+The source never makes the scenario an object's owner. It only removes objects from the owned list, or identifies
+objects that a drop keeps.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -27,7 +28,10 @@ _WITHOUT_LISTS = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def implied_note(description: str, scenario: Scenario) -> CreatedNote:
-    """The note for a load that has left only this description. Before 0.6.0, each load without ``tables=`` did."""
+    """Infer the list of created objects for a load that stored only a manifest.
+
+    Before 0.6.0, that was true of every load without ``tables=``.
+    """
     stored = json.loads(description)
     is_old = str(stored.get("version")).startswith(_WITHOUT_LISTS)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
@@ -36,8 +40,11 @@ def implied_note(description: str, scenario: Scenario) -> CreatedNote:
 
 
 async def narrowed(note: CreatedNote, own: OwnTables, scenario: Scenario) -> tuple[CreatedNote, Kept]:
-    """Take out of a note what ``before_run`` may have created or renamed, and return those objects too. The scenario
-    may have lost that function since, so a table stays in the note only if the load's statements create it."""
+    """Split a pre-0.7.0 list of created objects into those that the scenario owns and those to keep.
+
+    Objects that ``before_run`` may have created or renamed are kept. That function may since have been removed, so a
+    table stays owned only if the load's statements create it.
+    """
     note = replace(note, checksums={})
     if not (note.objects or scenario._resets):
         return note, {}
@@ -61,7 +68,7 @@ async def narrowed(note: CreatedNote, own: OwnTables, scenario: Scenario) -> tup
 
 
 async def unlisted_objects(own: OwnTables, scenario: Scenario) -> Kept:
-    """The existing objects that the load of a release before 0.6.0 has probably created."""
+    """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
     created, renamed = await own.definitions_in([*_load_texts(scenario), *texts_of(scenario._resets)])
     return {each: Reason.UNLISTED for each in created if each not in renamed}
 

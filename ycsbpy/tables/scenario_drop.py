@@ -37,16 +37,17 @@ _WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, break_
 
 class ScenarioDrop:
     def __init__(self, inventory: Inventory, driver: DriverBase, *, has_keys: bool) -> None:
-        """A scenario that ``has_keys`` may also have a table for its key-value calls."""
+        """Set ``has_keys`` if the scenario may also have a table for its key-value calls."""
         self._inventory, self._own, self._driver, self._has_keys = inventory, inventory.own, driver, has_keys
         self._has_before_drop = bool(inventory.scenario._drop_steps)  # noqa: SLF001  hidden from users
         self._remainder = CreatedNote()
-        """The part of the note whose objects the drop has not deleted."""
+        """The owned objects that the drop has not deleted."""
         self._taken_by_before_drop: Collection[str | DatabaseObject] = ()
         """The owned tables and objects that ``before_drop`` has renamed or removed."""
 
     async def question(self) -> str:
-        """What the user has to confirm. Raises ``UsageError`` if the drop would be refused."""
+        """Return a prompt that lists what would be deleted and kept. Raises ``UsageError`` if the drop is not
+        allowed."""
         state, kept = await self._plan(await self._droppable())
         doomed = self._by_kind([*await self._key_table(), *state.ours], state.note.objects)
         if self._calls_before_drop(state):
@@ -88,20 +89,22 @@ class ScenarioDrop:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def note_remainder(self) -> None:
-        """Note the owned objects that the drop has left. Call this after the old notes were deleted."""
+        """Record the owned objects that survived the drop. Call this after the old metadata has been deleted."""
         if self._remainder != CreatedNote():
             await self._inventory.write(self._remainder)
 
     async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
-        """Drop the empty tables of an earlier load, before a schema. Returns the rest of the note, and the kept
-        objects. Raises ``UsageError`` if a table has rows."""
+        """Drop the empty tables of an earlier load, before the schema is recreated.
+
+        Return the remaining owned objects and the kept objects. Raises ``UsageError`` if a table has rows.
+        """
         state, kept = await self._plan(state)
         if state.note.lacks_objects:  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {each: Reason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is Reason.UNLISTED}
         return await self._delete(state, kept, say, is_requested=False)
 
     async def check_clear(self, state: Ownership) -> None:
-        """Raise the ``UsageError`` that ``clear`` would raise, before the load writes anything."""
+        """Raise ``UsageError`` if clearing the earlier load's tables would delete rows. Nothing is written."""
         await self._check_no_rows(*await self._plan(state))
 
     async def _check_no_rows(self, state: Ownership, kept: Kept) -> None:
@@ -122,7 +125,7 @@ class ScenarioDrop:
         return state
 
     async def _plan(self, state: Ownership) -> tuple[Ownership, Kept]:
-        """The state with only the objects that are to be deleted, and the objects that stay."""
+        """Divide the objects into those to delete (as an ``Ownership``) and those to keep."""
         note, kept = await self._inventory.checked_objects(state)
         if note.lacks_objects and (note.is_ready or state.ours):
             kept = await unlisted_objects(self._own, self._inventory.scenario) | kept
@@ -158,7 +161,7 @@ class ScenarioDrop:
         return CreatedNote(tables, tuple(await own.proven_objects(state.note.objects))), kept
 
     async def _drop_after_steps(self, state: Ownership, say: Callable[[str], None]) -> None:
-        """Drop what is still the scenario's after ``before_drop``, which may have renamed tables."""
+        """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         own, lasting = self._own, self._own.lasting_identity
         present = await own.identities(state.ours)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
@@ -170,12 +173,16 @@ class ScenarioDrop:
         await own.drop(tables, objects, say, at_once=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
-        """Whether the statements of ``before_drop`` can be checked, which needs a list of all owned objects."""
+        """Return whether the statements of ``before_drop`` can be validated, which needs a list of all owned
+        objects."""
         return self._own.has_objects and self._inventory.workload.needs_load and not state.note.lacks_objects
 
     def _calls_before_drop(self, state: Ownership) -> bool:
-        """Whether to call ``before_drop``. After an incomplete schema, its statements may name the user's objects, so
-        it is then called only if they can be checked."""
+        """Return whether to call ``before_drop``.
+
+        After an incomplete schema, its statements may affect the user's objects, so it runs only if they can be
+        validated.
+        """
         if not self._has_before_drop:
             return False
         leaves_no_note = not (self._inventory.names or self._inventory.workload.needs_load)
@@ -186,13 +193,13 @@ class ScenarioDrop:
         return [table] if self._has_keys and await self._own.has_key_table(table) else []
 
     async def _unnamed_tables(self, state: Ownership) -> dict[str, str]:
-        """The present identities of the tables that ``tables=`` named only at the time of the load."""
+        """Return the current identities of the loaded tables that ``tables=`` no longer declares."""
         return await self._own.identities([name for name in state.note.tables if name not in state.present])
 
     # -- messages
 
     async def _staying(self, state: Ownership, kept: Kept) -> list[str]:
-        """The objects that stay, with the reasons. An index or a trigger shares the fate of its table."""
+        """Describe the objects that the drop keeps, with reasons. Indexes and triggers are implied by their table."""
         unnamed = await self._unnamed_tables(state)
         proven = await self._own.proven(state.note.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._by_kind(proven, [])]
@@ -204,13 +211,13 @@ class ScenarioDrop:
         return texts
 
     async def _not_found(self, state: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
-        """The noted tables whose names no longer exist. A prefix of keys has no identity, and may just be empty."""
+        """Describe the recorded objects that no longer exist. Key prefixes are skipped, as they may just be empty."""
         present = {*state.present, *await self._unnamed_tables(state), *(each.reference for each in existing)}
         tables = [name for name, identity in state.note.tables.items() if identity and name not in present]
         return self._by_kind(tables, [each for each in state.note.objects if each.reference not in present])
 
     async def _gone(self, state: Ownership) -> list[str]:
-        """The names of what a failed drop has deleted, as far as the database answers."""
+        """Return the names of the objects that a failed drop has already deleted, if the database responds."""
         gone = []
         with suppress(ClusterError):
             present, left = await self._own.identities(state.ours), await self._own.proven_objects(state.note.objects)

@@ -1,6 +1,6 @@
-"""Tells the keys of a scenario from those of an application in the same table, by how they begin.
+"""Distinguishes a scenario's keys from an application's keys in the same table by their prefixes.
 
-A scenario can write any key. So some of its operations are done in memory, and their keys are the examples.
+A scenario can write any key, so a dry run in memory collects example keys.
 """
 
 from __future__ import annotations
@@ -29,8 +29,11 @@ _TAGS = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
 def key_pattern(config: ScenarioConfig, *, of_load: bool = False) -> Callable[[bytes], bool] | None:
-    """Return a test whether the scenario of a configuration writes keys like the given one. It is ``None`` if its keys
-    begin with anything, as random tokens do. ``of_load`` leaves out its operations."""
+    """Return a predicate that matches keys like those that the scenario writes.
+
+    Return ``None`` if the keys have no recognisable prefixes, as with random tokens. With ``of_load``, consider only
+    the keys that the load writes.
+    """
     kinds = defaultdict(list)
     for key in _examples(config, of_load=of_load):
         kinds[_kind(key)].append(key)
@@ -61,13 +64,13 @@ def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
 
 
 def _kind(key: bytes) -> bytes:
-    """Keys of one kind begin with the same word and separator, or else with the same byte."""
+    """Return the prefix by which keys are grouped: the first word and its separator, or else the first byte."""
     word = _WORD_AND_END.match(key)
     return word[0] if word else key[:1]
 
 
 def _pattern(keys: Collection[bytes]) -> bytes | None:
-    """An expression for the beginning of keys of one kind; ``None`` if they begin with a number."""
+    """Return a regular expression for the common prefix of the keys, or ``None`` if they start with a number."""
     if word := _WORD_AND_END.match(min(keys)):
         return re.escape(word[0])
     start = _word(min(keys)) or min(keys)[:1]
@@ -78,14 +81,16 @@ def _pattern(keys: Collection[bytes]) -> bytes | None:
     if all(key[len(start) : len(start) + 1].isdigit() for key in keys):
         return re.escape(start) + b"[0-9]"
     if not any(key.isascii() and key.decode().isprintable() for key in keys):
-        # The bytes of a binary number can all be printable. Such a key is told from a text by its layout.
+        # A binary number can consist of printable bytes. Its layout then distinguishes the key from text.
         return re.escape(start) + rb"(?:.*[^ -~]|%s)" % _layout([key[len(start) :] for key in keys])
     return re.escape(start)
 
 
 def _layout(keys: Collection[bytes]) -> bytes:
-    """An expression for the length of binary keys, and for their tags. A tag is a letter or a sign at a fixed place,
-    such as the ``I`` or ``D`` behind the number of an inode."""
+    """Return a regular expression for the length and the tags of binary keys.
+
+    A tag is a letter or symbol at a fixed offset, such as the ``I`` or ``D`` after an inode number.
+    """
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes
         values = bytes(sorted(set(column)))

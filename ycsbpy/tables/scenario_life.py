@@ -1,4 +1,4 @@
-"""The life of a scenario's data. They are the keys of one table, or tables of its own (``ownership``)."""
+"""The data lifecycle of a scenario, whose data are either keys in one table or tables that it creates itself."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 __all__ = ["ScenarioLife"]
 
 _LAST_NOTE_S = 60.0
-"""Redis may have to look through all keys for that."""
+"""The timeout for the final metadata update, for which Redis may have to scan all keys."""
 
 
 class ScenarioLife(Life):
@@ -94,7 +94,7 @@ class ScenarioLife(Life):
         return key_ranges(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """Where a scenario can have tables, the catalog shows them as one."""
+        """Open the table. If the database supports scenario tables, wrap its catalog to present them as one table."""
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
         if table is None or capabilities.own_tables is None:
             return table
@@ -125,7 +125,10 @@ class ScenarioLife(Life):
             raise UsageError(f"--table {reason}; {advice_on_tables(self._scenario)}")
 
     async def check_load(self, job: Work, table: Table) -> None:
-        """``--resume`` sets ``insertstart``, and so does a user who adds records."""
+        """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
+
+        Existing rows are allowed if ``insertstart`` is set, by ``--resume`` or by a user who adds records.
+        """
         if (own := _own_tables(table)) is None:
             return
         await self._check_table_option(own, table)
@@ -149,7 +152,7 @@ class ScenarioLife(Life):
             table.description.check_same_schema(job.config, except_for=implied)
 
     async def _state_for_load(self, table: Table, config: Config) -> TableState:
-        """Raises ``UsageError`` if somebody else has a table with one of the scenario's names."""
+        """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
         own, state = _own_tables(table), await state_of(table, config)
         if own is not None and state.ownership is not None and state.ownership.foreign:
             consequence = "so nothing is loaded; use another database, or run without a load"
@@ -157,12 +160,12 @@ class ScenarioLife(Life):
         return state
 
     async def create_table(self, table: Table) -> None:
-        """Other databases than TiKV get no table of records."""
+        """Create the default table on TiKV only. Other databases need no YCSB table for a scenario."""
         if table.driver.needs_tikv:
             await super().create_table(table)
 
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
-        """Of several load generators, the first one calls the schema, and the others wait for its tables."""
+        """Create the scenario's schema on the first load generator. The others wait for the tables."""
         schema, own = partial(self._workload.create_schema, driver, say), _own_tables(table)
         if isinstance(own, ScenarioKeys) and self._workload.loads_keys:
             await own.own.create_key_table(self._workload.table)
@@ -228,7 +231,7 @@ class ScenarioLife(Life):
     async def _reset(
         self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
     ) -> None:
-        """The first load generator calls the functions of ``before_run`` that write, and shares their results."""
+        """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
         shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
@@ -248,7 +251,7 @@ class ScenarioLife(Life):
         self._workload._lookup_results.update(results)  # noqa: SLF001  ours
 
     async def _check_reset(self, table: Table, name: str) -> None:
-        """Raise ``UsageError`` if a function of ``before_run`` that writes may reset the tables of somebody else."""
+        """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
         own, ownership = _own_tables(table), (await state_of(table, self._config)).ownership
         if own is not None and ownership is not None and ownership.foreign:
             reason = await own.inventory.why_foreign(ownership)
@@ -307,7 +310,8 @@ class ScenarioLife(Life):
         return _own_tables(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
-        """Where a scenario can have tables, the catalog calls ``before_drop``, because it knows whose they are."""
+        """Call ``before_drop`` and delete the data. For scenario tables, the catalog does both, as it tracks
+        ownership."""
         lines: list[str] = []
 
         async def delete_data() -> None:
@@ -322,22 +326,25 @@ class ScenarioLife(Life):
         return lines
 
     async def _has_written(self, table: Table) -> bool:
-        """Whether a table of keys is known to be this scenario's. One without a load leaves no description."""
+        """Return whether this scenario is known to have written the table. Without a load step, there is no
+        manifest."""
         if table.description is not None:
             return table.description.applies_to(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
 async def _note_loss(table: Table) -> None:
-    """Describe the records that were written after the notes had gone. A description without a progress then tells
-    later commands that the table is lost (``state``)."""
+    """Rewrite the manifest if records were written after the metadata was lost.
+
+    Later commands treat a manifest without a checkpoint as a lost table (``state_of``).
+    """
     await table.refresh()
     if not table.notes.keys() & {DESCRIPTION, DROPPING} and not await table.is_empty():
         await table.catalog.write_note(table.name, DESCRIPTION, table.known[DESCRIPTION])
 
 
 def _own_tables(table: Table | None) -> ScenarioTables | None:
-    """The catalog of a database in which a scenario has tables; ``None`` if it has only keys, as TiKV has."""
+    """Return the catalog of the scenario's tables, or ``None`` on a pure key-value store such as TiKV."""
     return table.catalog if table is not None and isinstance(table.catalog, ScenarioTables) else None
 
 

@@ -1,4 +1,4 @@
-"""Calls the functions that may change a scenario's schema under a guard, and notes what they have created."""
+"""Runs a scenario's schema-changing functions, protects the user's objects from them, and records what they create."""
 
 from __future__ import annotations
 
@@ -40,23 +40,24 @@ __all__ = [
 ]
 
 _WAIT_S, _WAIT_PER_TABLE_S, _PAUSE_S = 120.0, 2.0, 0.1
-"""How long a part of a load waits for the first part's schema, and how often it looks."""
+"""The base timeout, extra timeout per table, and poll interval while waiting for the first shard's schema."""
 _RESTART_S = 5.0
 _ADVICE_TO_REPLACE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
 _ADVICE_TO_INSIST = "; --ignore-manifest sends it all the same"
 
 
 async def _keeps_tables(tables: ScenarioTables, state: Ownership, *, is_alone: bool) -> bool:
-    """Whether a load writes into the existing tables. A load that ``is_alone`` replaces empty tables, because the
-    schema may have changed."""
+    """Return whether the load reuses the existing tables.
+
+    A sole load generator recreates empty tables, because the schema may have changed.
+    """
     if not state.note.is_ready or not state.ours or state.missing:
         return False
     return not (is_alone and await tables.is_empty(tables.inventory.table))
 
 
 def _clears_first(inventory: Inventory, state: Ownership) -> bool:
-    """Whether the earlier objects are dropped before the schema. Without ``tables=``, the schema is called on top of
-    the earlier loads."""
+    """Return whether to drop earlier objects before creating the schema. Without ``tables=``, earlier loads stay."""
     return bool(inventory.names) or (state.has_note and not state.note.is_ready)
 
 
@@ -70,7 +71,7 @@ async def check_create_tables(tables: ScenarioTables, state: Ownership, *, is_al
 async def create_tables(
     tables: ScenarioTables, schema: Callable[[], Awaitable[None]], say: Say, *, is_alone: bool
 ) -> None:
-    """Call the ``schema`` unless its tables are ready."""
+    """Run the scenario's schema function, unless the existing tables can be reused."""
     inventory = tables.inventory
     state = await inventory.ownership()
     if await _keeps_tables(tables, state, is_alone=is_alone):
@@ -112,7 +113,7 @@ async def wait_until_created(inventory: Inventory, say: Say) -> None:
 
 @asynccontextmanager
 async def altering(inventory: Inventory, purpose: Purpose, say: Say, *, is_retry: bool = False) -> AsyncIterator[Guard]:
-    """Guard ``after_load`` or ``before_run`` in the block. Both may rebuild ``tables=``, or create them anew."""
+    """Guard and record the schema changes of ``after_load`` or ``before_run``. Both may rebuild or recreate tables."""
     state = await inventory.ownership()
     note, kept = await inventory.checked_objects(state)
     if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(note, inventory.workload.config):
@@ -124,7 +125,7 @@ async def altering(inventory: Inventory, purpose: Purpose, say: Say, *, is_retry
 
 
 async def _mistaken_by_source(inventory: Inventory, state: Ownership, note: CreatedNote, kept: Kept) -> set[str]:
-    """The user's tables that a schema would try to create, if it was edited after the load."""
+    """Return the user's tables that the schema's source would try to create, for a schema edited after the load."""
     created = (await inventory.own.definitions_in(texts_of(inventory.scenario.schema_steps.values()))).created
     known = {*(state.present[name] for name in state.ours), *(each.identity for each in (*note.objects, *kept))}
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
@@ -140,13 +141,13 @@ async def check_operations(inventory: Inventory, say: Say) -> None:
 
 
 def changed_functions(note: CreatedNote, config: LoadConfig) -> list[str]:
-    """Which of ``schema`` and ``after_load`` are known to have other code than at the load."""
+    """Return which of ``schema`` and ``after_load`` are known to have been edited since the load."""
     now = _checksums(config) if note.checksums else {}
     return [name for name, then in (note.checksums or {}).items() if now.get(name, then) != then]
 
 
 def _checksums(config: LoadConfig) -> dict[str, str]:
-    """The checksums of ``schema`` and ``after_load``. A shipped model has none, because a release may reword it."""
+    """Return source checksums of ``schema`` and ``after_load``. Built-in scenarios have none, as releases edit them."""
     if identity_of(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
@@ -154,7 +155,7 @@ def _checksums(config: LoadConfig) -> dict[str, str]:
 
 
 class _GuardedCall:
-    """One call of the schema, of ``after_load`` or of ``before_run``."""
+    """Guards one call of ``schema``, ``after_load`` or ``before_run``, and records the objects that it creates."""
 
     def __init__(
         self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say, *, is_retry: bool = False
@@ -163,7 +164,7 @@ class _GuardedCall:
         self._note = note = before.note
         self._planned: Kept = {}
         self.missing: Sequence[str] = ()
-        """After the schema: the tables of ``tables=`` that it has not created."""
+        """The tables in ``tables=`` that the schema function did not create."""
         self._rights = rights = inventory.rights(purpose, before, kept, say)
         if purpose is Purpose.BEFORE_RUN:
             rights.is_trusted = not inventory.keeps_notes or (note.lacks_objects and not inventory.names)
@@ -179,7 +180,7 @@ class _GuardedCall:
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[Guard]:
-        """Call the function in this block. What it has created is noted also if it fails."""
+        """Guard the statements sent within the context, and record the created objects, even after a failure."""
         self._rights.foreign_serials = await self._inventory.foreign_serials(self._before)
         await self._prepare_for_kill()
         try:
@@ -191,15 +192,18 @@ class _GuardedCall:
         await asyncio.shield(self._note_result(has_failed=False))
 
     async def check_load_steps(self) -> None:
-        """Refuse load steps that write to a user's table which the schema has tried to create. Without a list of the
-        owned objects, that table may come from an earlier load, so the warning has to do."""
+        """Reject load steps that write to a user's table which the schema tried to create.
+
+        Without a list of owned objects, the table may come from an earlier load, so a warning must suffice.
+        """
         if self._rights.mistaken and self._inventory.keeps_notes and not self._note.lacks_objects:
             texts = texts_of(self._inventory.scenario.load_steps)
             if reason := await self._guard.find_mistaken_write(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _prepare_for_kill(self) -> None:
-        """Store identities that survive a rebuild by the function, in case the command cannot note the new ones."""
+        """Store object identities that survive a table rebuild, in case the command is killed before recording new
+        ones."""
         before, lasting = self._before, self._own.lasting_identity
         await self._inventory.kept_note.write(self._kept)
         self._note = replace(
@@ -215,12 +219,12 @@ class _GuardedCall:
         await self._inventory.kept_note.write(self._planned | self._kept)
 
     async def _note_failure(self, error: BaseException) -> None:
-        """If the database has failed during the schema, it may be restarting after a crash."""
+        """Record what a failed function has created. During the schema, retry briefly: the server may be restarting."""
         deadline_s = time.monotonic()
         if isinstance(error, ClusterError) and self._rights.purpose is Purpose.SCHEMA:
             deadline_s += _RESTART_S
         while True:
-            with suppress(ClusterError):  # the error of the function says more
+            with suppress(ClusterError):  # the function's own error is more useful
                 await asyncio.shield(self._note_result(has_failed=True))
                 return
             if time.monotonic() >= deadline_s:

@@ -1,4 +1,4 @@
-"""Shows the tables of a scenario as one table, so that all commands can treat them like a table of records."""
+"""Presents a scenario's tables as one table, so that all commands can treat them like a YCSB table."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ __all__ = ["ScenarioKeys", "ScenarioTables"]
 
 
 class ScenarioTables(Catalog):
-    """Takes the place of the database's catalog. The notes are those of the property ``table``."""
+    """A catalog that presents a scenario's tables as one table. Metadata is stored under the ``table`` property."""
 
     _ycsbpy_drops_whole = True
 
@@ -42,7 +42,7 @@ class ScenarioTables(Catalog):
         await self.dropper.note_remainder()
 
     async def is_empty(self, table: str) -> bool:
-        """Whether all of the scenario's tables are empty. False if it names none, because its data are then unknown."""
+        """Return whether all of the scenario's tables are empty. False if it declares none, as its data are unknown."""
         return bool(self.names) and await self.own.are_empty(self.names)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
@@ -50,10 +50,10 @@ class ScenarioTables(Catalog):
 
 
 class ScenarioKeys(ScenarioTables):
-    """The catalog of a scenario without ``tables=``, on a database that gives it a table at its first call on keys."""
+    """The catalog for a scenario without ``tables=``, whose key-value table is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Whether the scenario has no data. A load that has left no table of keys has written its data elsewhere."""
+        """Return whether the scenario has no data. A load that created no key-value table has written elsewhere."""
         if await self.own.has_key_table(table):
             return await self._catalog.is_empty(table)
         return self.inventory.keeps_notes and DESCRIPTION not in await self.notes(table)
