@@ -19,18 +19,18 @@ __all__ = ["BARS_WIDTH", "COLOURS", "Band", "Level", "Line", "Mark", "Panel", "b
 
 COLOURS = 8
 BARS_WIDTH = 0.72
-"""``page.js`` has this number too."""
+"""The fraction of an axis step that a group of bars fills. Must match the constant in ``page.js``."""
 _DIGITS = 3
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One line. ``points`` are pairs of a position and a value in ascending order; ``None`` is a gap.
+    """One data series in a chart. ``points`` are (position, value) pairs in ascending order; ``None`` is a gap.
 
-    ``colour`` is a number, or the name of a class in the style sheet. Use the same colour for the same subject in every
-    chart. ``whole`` is the value for the whole chart. It is shown beside the name until the reader points at a
-    position; by default, it is the last value of a stepped line. ``intervals`` has the lower and upper end for each
-    point. ``hollow`` marks points that are drawn as circles instead of dots.
+    ``colour`` is a number, or the name of a CSS class. Use the same colour for the same subject in every chart.
+    ``whole`` is the summary value that the legend shows until the reader points at a position; for a stepped line, it
+    defaults to the last value. ``intervals`` has each point's lower and upper bound. ``hollow`` selects the points that
+    are drawn as circles instead of dots.
     """
 
     name: str
@@ -94,8 +94,7 @@ class Panel:
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """An event that is marked on a chart. ``text`` is shown while the mouse is over the mark. If there is a ``label``,
-    it is written above the chart."""
+    """An event marker on a chart. ``text`` is its tooltip, and the optional ``label`` is written above the chart."""
 
     at_s: float
     text: str
@@ -113,7 +112,7 @@ class Band:
 
 @dataclass(slots=True)
 class _Axes:
-    """The positions of all lines. Lines often have the same ones, which are stored once."""
+    """Deduplicates the lists of x positions in a chart, because many lines share the same list."""
 
     digits: int
     lists: dict[tuple[float, ...], int] = field(default_factory=dict)
@@ -135,10 +134,10 @@ def figure(
     wall_s: float | None = None,
     names: Sequence[str] = (),
 ) -> str:
-    """An HTML figure. ``name`` identifies it on its page. The horizontal axis reaches from ``begin`` to ``end``.
+    """Render a chart as an HTML ``<figure>`` with the id ``name``. Its horizontal axis spans ``begin`` to ``end``.
 
-    ``wall_s`` is the time of position 0 in seconds since 1970; then the chart also shows the time of day. On the
-    axis ``date``, positions are such seconds. On the axis ``names``, positions 0, 1, … have these ``names``.
+    ``wall_s`` is the time of position 0 in seconds since 1970; if given, the chart also shows the time of day. On a
+    ``date`` axis, positions are seconds since 1970. On a ``names`` axis, ``names`` labels the positions 0, 1, …
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)
     axes = _Axes(digits)

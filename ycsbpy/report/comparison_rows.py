@@ -1,4 +1,4 @@
-"""The figures of a comparison, and the conditions of a gate that judge them."""
+"""The rows of a comparison, and the ``--fail-on`` conditions that are checked against them."""
 
 from __future__ import annotations
 
@@ -28,20 +28,23 @@ __all__ = [
 
 CAPACITY = "capacity"
 OVERALL = ("tps", "qps", "tpmc", "mean", "p95")
-"""The figures of ``NamedDocument.overall``."""
+"""The names of the metrics for all operations together, as returned by ``NamedDocument.overall``."""
 _FAIL_ON = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
 _UNITS = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
 _WIDEST = 100
-"""An interval whose ends have a larger ratio says nothing."""
+"""An interval whose bounds differ by more than this factor is too wide to show."""
 
 
 @dataclass(frozen=True, slots=True)
 class ComparisonRow:
-    """One figure. ``kind`` is the kind of operation. For a rate, it is ``TOTAL`` or ``CAPACITY``, and ``rank`` is None.
-    In ``Comparison.overall``, ``kind`` is the figure's name and ``rank`` is None. Latencies are in nanoseconds."""
+    """The change of one metric between old and new runs. Latencies are in nanoseconds.
+
+    ``kind`` is the kind of operation, and ``rank`` the percentile. For a rate, ``kind`` is ``TOTAL`` or ``CAPACITY``,
+    and ``rank`` is None. In ``Comparison.overall``, ``kind`` is the metric's name and ``rank`` is None.
+    """
 
     kind: str
     rank: float | None
@@ -49,20 +52,23 @@ class ComparisonRow:
 
     @property
     def name(self) -> str:
-        """``rate``, ``capacity`` or ``READ.p99``, as in objectives."""
+        """The metric's name, as in SLOs: ``rate``, ``capacity`` or ``READ.p99``."""
         if self.rank is None:
             return RATE if self.kind == TOTAL else self.kind
         return f"{self.kind}.p{self.rank:g}"
 
     @property
     def unit(self) -> str:
-        """``1/s``, ``1/min`` or ``ns``."""
+        """The metric's unit: ``1/s``, ``1/min`` or ``ns``."""
         return _UNITS.get(self.name, "ns")
 
 
 @dataclass(frozen=True, slots=True)
 class FailOn:
-    """A change that must not happen, such as ``READ.p99 +5%``, ``p99 +5%`` for each kind, or ``rate -5%``."""
+    """A regression that fails a comparison: ``READ.p99 +5%``, ``p99 +5%`` (any operation) or ``rate -5%``.
+
+    ``name`` is the metric, and ``share`` the allowed change as a fraction.
+    """
 
     name: str
     share: float
@@ -81,14 +87,14 @@ class FailOn:
 
     @property
     def rank(self) -> float | None:
-        """The percentile that it is about; None for the rate."""
+        """The percentile that the condition limits; None for the rate."""
         if self.name in (RATE, CAPACITY):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)
 
     def concerns(self, kind: str, rank: float | None) -> bool:
-        """Whether it is about this figure."""
+        """Whether the condition applies to this operation and percentile."""
         if rank is None:
             return self.name in (RATE, kind)
         own_kind, _, _ = self.name.rpartition(".p")
@@ -96,14 +102,14 @@ class FailOn:
 
 
 class Check(NamedTuple):
-    """A condition and one of the figures that it is about."""
+    """A ``--fail-on`` condition, paired with one metric that it applies to."""
 
     condition: FailOn
     row: ComparisonRow
 
     @property
     def result(self) -> Literal["passed", "failed", "inconclusive"]:
-        """Whether the whole interval is on one side of the allowed change."""
+        """The outcome of the check. It is inconclusive if the change's interval spans the allowed limit."""
         change = self.row.change
         least, most = (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
         if least > self.condition.share:
@@ -112,14 +118,14 @@ class Check(NamedTuple):
 
 
 def change_text(change: float) -> str:
-    """A change in percent, like the limits of a gate. Only a fall to nothing is shown as -100 %."""
+    """Format a relative change in percent. Only a drop to exactly zero is shown as -100 %."""
     if -1 < change < -0.99:
         return f"{max(change, -0.999):+.1%}"
     return f"{change:+z,.0%}"
 
 
 def interval_text(change: Change) -> str:
-    """The interval of a change; empty if it says nothing."""
+    """Format the interval of a change; empty if it is too wide to be useful."""
     low, high = change.low, change.high
     if 1 + high > _WIDEST * (1 + low):
         if low > 0:
@@ -130,10 +136,10 @@ def interval_text(change: Change) -> str:
 
 
 def bound_text(*changes: Change) -> str:
-    """The size that none of these changes exceeds, by their intervals."""
+    """Format the largest change in either direction that any of the intervals allows, in percent."""
     return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 
 def verdict_text(change: Change) -> str:
-    """The verdict for readers, who would take "no difference" without its bound literally."""
+    """Format a change's verdict. "No difference" is shown as ``within ±N%``, so that it is not taken literally."""
     return f"within ±{bound_text(change)}" if change.speed is Speed.SAME else change.speed.value

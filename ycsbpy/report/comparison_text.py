@@ -26,11 +26,11 @@ _LONGEST_TITLE = 12
 _MARKUP = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
 _ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 _LINKS = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
-"""GitHub makes mentions and links of these even if they are escaped. An invisible character after them prevents it."""
+"""Matches text that GitHub turns into a mention or link even if escaped. An invisible character prevents that."""
 
 
 def comparison_lines(comparison: Comparison) -> list[str]:
-    """Return the result in lines of at most 80 characters."""
+    """Format a comparison as lines of at most 80 characters."""
     above = [*(text for text, _ in headline(comparison)), *(f"! {warning}" for warning in comparison.warnings)]
     below = [*(text for text, _ in gate(comparison)), *(f"note: {note}" for note in comparison.notes)]
     if max(map(len, comparison.labels)) > _LONGEST_TITLE:
@@ -46,7 +46,7 @@ def comparison_lines(comparison: Comparison) -> list[str]:
 
 
 def comparison_markdown(comparison: Comparison) -> str:
-    """Return the result as Markdown, with a table. Names, labels and error texts stay text."""
+    """Format a comparison as Markdown with a table. Names, labels and error messages are escaped."""
     rows = [f"| {' | '.join(map(_escape_markdown, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
     for name, *figures in map(cells, comparison.rows + comparison.overall):
         rows.append(f"| {' | '.join((_escape_markdown(name), *figures))} |")
@@ -57,7 +57,7 @@ def comparison_markdown(comparison: Comparison) -> str:
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
-    """Return the result as dictionaries and lists. An end of an interval is ``None`` if it is open."""
+    """Convert a comparison to JSON data. An unbounded end of an interval is ``None``."""
     _, verdict = next(headline(comparison))
     old_label, new_label = comparison.labels
     return {
@@ -94,7 +94,7 @@ def _row_json(row: ComparisonRow) -> dict[str, Any]:
 
 
 def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
-    """Sentences about the new runs: what failed, what got slower, and what got faster."""
+    """Yield sentences on what failed, got slower or got faster in the new runs, each with its verdict."""
     worse = [*comparison.failed, *comparison.behind]
     yield from ((str(problem), Speed.SLOWER) for problem in worse)
     new = comparison.new
@@ -115,7 +115,7 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
 
 
 def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
-    """A sentence for each condition, with its worst result."""
+    """Yield a sentence and the worst result for each ``--fail-on`` condition."""
     for condition in comparison.conditions:
         results = {check.result for check in comparison.checks if check.condition == condition}
         if comparison.failed or comparison.behind:
@@ -125,14 +125,16 @@ def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
 
 
 def head(comparison: Comparison) -> Sequence[str]:
-    """The titles of the ``cells``."""
+    """Return the column titles of the comparison table."""
     old_label, new_label = comparison.labels
     return "", old_label or "old", new_label or "new", "change", "interval", ""
 
 
 def cells(row: ComparisonRow) -> Sequence[str]:
-    """Name, old, new, the change, its interval, and the verdict. A change that is not proven is not shown, because
-    readers would quote it."""
+    """Format a row of the comparison table: name, old value, new value, change, interval and verdict.
+
+    An unproven change is left blank, because readers would quote it.
+    """
     change = row.change
     old, new = duration(change.old), duration(change.new)
     if row.unit != "ns":

@@ -1,4 +1,4 @@
-"""Details of a result in addition to its figures, as pairs of a title and a sentence."""
+"""Formats the details shown below a result's metrics, as (title, sentence) pairs."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
 
 
 def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
-    """One line for all load generators, and one for each of the slowest that stand out."""
+    """Return one summary line for all load generators, and a line for each of the slowest outliers."""
     generators = [replace(one, load=None) if is_too_short(summary) else one for one in summary.load_generators]
     if len(generators) < 2:
         return [("Shard", one.text) for one in generators]
@@ -86,8 +86,7 @@ def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
 
 
 def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
-    """The figures that users of sysbench publish: ``512 TPS, 10,240 QPS, mean 7.8 ms, p95 12 ms``. Empty if no
-    operation succeeded."""
+    """Format sysbench-style totals: ``512 TPS, 10,240 QPS, mean 7.8 ms, p95 12 ms``. Empty if nothing succeeded."""
     glance = summary.glance(service=show is Latency.OP)
     if not glance.count:
         return ""
@@ -96,12 +95,12 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
 
 
 def notes(document: Document) -> list[tuple[str, str]]:
-    """Return what was proven after the run, and its ``circumstances``."""
+    """Return (title, text) pairs for the checks that passed after the run, followed by the run's context."""
     return [*(("Proven", proof) for proof in document.proofs), *circumstances(document)]
 
 
 def circumstances(document: Document) -> list[tuple[str, str]]:
-    """Return notes on checks that have not run, on what was measured, and on how to repeat the run."""
+    """Return (title, text) pairs on skipped checks, the measured server, and how to reproduce the run."""
     pairs = [
         ("Checks", document.unchecked),
         *measured_servers(document),
@@ -113,7 +112,7 @@ def circumstances(document: Document) -> list[tuple[str, str]]:
 
 
 def measured_servers(document: Document) -> list[tuple[str, str]]:
-    """Return a note on the measured cluster or server, if there is one."""
+    """Return a (title, text) pair that describes the measured cluster or server, if there is one."""
     cluster = document.cluster
     if cluster.get("kind") == "embedded":
         stores = cluster.get("stores", "some")
@@ -130,7 +129,7 @@ def measured_servers(document: Document) -> list[tuple[str, str]]:
 
 
 def stop_reason(summary: Summary) -> str:
-    """Why a phase ended early, as results show it. The values of ``stopped_by`` are stored, so they cannot change."""
+    """Return the display text for why a phase ended early. Reports store ``stopped_by``, so its values are fixed."""
     reworded = {
         "a missed objective": "a missed SLO",
         "a refused call": "a rejected call",
@@ -140,7 +139,7 @@ def stop_reason(summary: Summary) -> str:
 
 
 def _records_text(summary: Summary) -> str:
-    """What a load in blocks has written."""
+    """Format the number of records that a batched load wrote, in total and per step."""
     text = f"{summary.records:,} loaded"
     if len(summary.records_by_kind) == 1:
         return text
@@ -150,7 +149,7 @@ def _records_text(summary: Summary) -> str:
 def _operations_text(summary: Summary) -> str:
     done = summary.accounting
     count = f"{done.done:,}"
-    if done.planned > done.done:  # the endings add up to the first number
+    if done.planned > done.done:  # the outcomes add up to the first number
         count = f"{done.planned:,} planned, {count} ended"
     text = f"{count} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
     if summary.records_by_kind or summary.batch > 1:

@@ -1,7 +1,7 @@
-"""Checks all files of a command together, so that no output replaces an input or another output.
+"""Checks all files of a command together, so that no output overwrites an input or another output.
 
-Files are compared by what they are, not by their names, so links and other spellings of a path make no difference.
-Pipes, terminals and ``/dev/null`` have no content to lose, and any number of outputs can share them.
+Files are compared by device and inode, so links and different spellings of a path are detected. Pipes, terminals and
+``/dev/null`` have no content to lose, and any number of outputs can share them.
 """
 
 from __future__ import annotations
@@ -29,25 +29,27 @@ _NEVER_REPLACED = {
     "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
     SWEEP_STATE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
 }
-"""Files that no output may replace. They are known by their content, because libraries find keys by themselves, and no
-command names a sweep's state."""
+"""Content patterns of files that no output may overwrite.
+
+Their paths are unknown, because libraries locate keys on their own, and no command names a sweep's state file.
+"""
 _BEGINNING = 1 << 14
 
 
 class NamedFile(NamedTuple):
-    """A file, and what messages call it, such as ``the trace``. As an input, ``-`` is standard input."""
+    """A file's path and its role for error messages, such as ``the trace``. As an input, ``-`` is standard input."""
 
     role: str
     path: str
 
 
 def named(role: str, *paths: FileName) -> list[NamedFile]:
-    """The files with this role. Empty names are left out."""
+    """Label each path with a role for error messages. Empty paths are skipped."""
     return [NamedFile(role, os.fspath(path)) for path in paths if path]
 
 
 def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[NamedFile]:
-    """The files for the result of a command."""
+    """Return a command's JSON, HTML and JUnit output files, labelled with their roles."""
     return [
         *named("the JSON report", json_file),
         *named("the HTML report", html_file),
@@ -56,7 +58,7 @@ def report_files(json_file: FileName, html_file: FileName = None, junit_file: Fi
 
 
 def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
-    """Like ``check_distinct``, and check that each output can be written."""
+    """Raise ``UsageError`` if an output is not writable, or would overwrite an input or another output."""
     outputs = list(outputs)
     check_distinct(inputs, outputs)
     for output in outputs:
@@ -64,7 +66,7 @@ def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> No
 
 
 def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
-    """Raise ``UsageError`` if an output is an input, another output, or the file that gets what the command prints."""
+    """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
     read = {_identity_of_existing(0 if file.path == "-" else _path_as_read(file.path)): file for file in inputs}
     printed = {_identity_of_existing(descriptor): name for name, descriptor in _STREAMS.items()}
     written: dict[Hashable, NamedFile] = {}
@@ -110,7 +112,7 @@ def _expand_home(path: str) -> str:
 
 
 def _identity_of_existing(file: str | int) -> Hashable | None:
-    """What identifies a regular file; ``None`` for anything else."""
+    """Return the device and inode of a regular file; ``None`` for anything else."""
     with suppress(OSError, ValueError):
         found = os.stat(file)  # noqa: PTH116  it also takes descriptors
         if stat.S_ISREG(found.st_mode):
@@ -119,7 +121,7 @@ def _identity_of_existing(file: str | int) -> Hashable | None:
 
 
 def _identity(path: str) -> Hashable | None:
-    """Like ``_identity_of_existing``, but also for a file that is still to be created, perhaps through a link."""
+    """Identify an output file by device and inode, or by its resolved path if it does not exist yet."""
     path = _expand_home(path)
     with suppress(OSError, ValueError):
         if not os.path.exists(path):  # noqa: PTH110
@@ -131,7 +133,7 @@ def _identity(path: str) -> Hashable | None:
 
 
 def _precious_content(path: str) -> str | None:
-    """What a file has that no output may replace, even if the command does not name it."""
+    """Describe a file's content if it must never be overwritten, such as a key or Python code; otherwise ``None``."""
     real = os.path.realpath(_expand_home(path))
     if _identity_of_existing(real) is None:
         return None

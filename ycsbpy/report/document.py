@@ -58,29 +58,30 @@ _ENVIRONMENT = {
     "system": str | None,
     "hostname": str | None,
 }
-"""The types of those entries that pages and comparisons use."""
+"""The expected types of the ``environment`` entries that HTML reports and comparisons read."""
 
 declare(Capacity, ClusterEvent, Summary)
 
 _WINDOWS = '\n   "windows": ['
-"""How the windows of a phase begin in the file."""
+"""The text that opens a phase's list of windows in the JSON file."""
 
 _PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
 
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """The result of one command.
+    """The complete result of one command, as stored in a JSON report.
 
     ``config`` has the properties that differ from their defaults, as text; ``everything`` has all properties.
     ``cluster`` describes the measured cluster; its ``kind`` is ``given``, ``playground``, ``local`` or ``embedded``.
-    ``phases`` are in the order in which they ran. ``warnings`` are lines about the settings and about what limits the
-    figures. ``problems`` are those that belong to no phase, such as a file that could not be written.
-    ``events`` tells what happened in the cluster meanwhile. ``proofs`` are sentences about what was checked after the
-    run and is true. ``unchecked`` says how to run a workload's checks, if they have not run.
-    ``private`` is set if it was read from a file that others cannot read.
+    ``phases`` are in the order in which they ran, and ``events`` has the cluster events during them.
 
-    Secrets and escape sequences are removed from its texts when it is created.
+    ``warnings`` has messages about the settings and about limits of the results. ``problems`` has the problems that
+    belong to no phase, such as a file that could not be written. ``proofs`` has a sentence for each check that passed
+    after the run. ``unchecked`` explains how to run a workload's checks, if they were skipped. ``private`` is set if
+    the document came from a file that other users cannot read.
+
+    Secrets and escape sequences are removed from all text when a document is created.
     """
 
     command: str
@@ -108,20 +109,22 @@ class Document:
 
     @property
     def is_private(self) -> bool:
-        """Whether files that are made from it are for their owner only. If secrets were masked, it may contain others
-        that were not recognised."""
+        """Whether files written from this document should be readable only by their owner.
+
+        This includes documents with masked secrets, because they may contain other secrets that were not recognised.
+        """
         errors = [phase.errors for phase in self.phases]
         texts = (self.config, self.everything, self.cluster, self.driver, self.environment, self.warnings, errors)
         return self.private or MASK in repr((texts, self.headlines, self.events))
 
     @property
     def headlines(self) -> tuple[Problem, ...]:
-        """All problems, the worst first. Show them before the figures. The first one determines the exit code."""
+        """All problems, the worst first. Show them before the metrics. The first one determines the exit code."""
         return worst_first((*self.problems, *(problem for phase in self.phases for problem in phase.problems)))
 
     @property
     def is_embedded(self) -> bool:
-        """Whether the cluster was an embedded one, also if the user named its address. Its PD says so."""
+        """Whether the cluster was ycsbpy's embedded one. If it was given by address, PD's version reveals this."""
         return self.cluster.get("kind") == "embedded" or "+ycsbpy" in self.cluster.get("version", "")
 
     @property
@@ -130,20 +133,20 @@ class Document:
 
 
 def other_warnings(document: Document) -> tuple[str, ...]:
-    """The warnings that are not among the problems. ``warnings`` repeats those as lines, for readers without ycsbpy."""
+    """Return the warnings that do not duplicate a problem. ``warnings`` repeats problems for external tools."""
     repeated = set(map(str, document.headlines))
     return tuple(line for line in dict.fromkeys(document.warnings) if line not in repeated)
 
 
 def revised(document: Document, **changes: Any) -> Document:
-    """Like ``dataclasses.replace``, but ``warnings`` follows the problems of the new document."""
+    """Return a copy of a document with changed fields, keeping ``warnings`` in sync with its problems."""
     changed = replace(document, **{"warnings": other_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
     return replace(changed, warnings=(*other_warnings(changed), *repeated))
 
 
 def _safe_fields(document: Document) -> dict[str, Any]:
-    """The fields with text from users, drivers and servers, made safe. Problems are safe already."""
+    """Return a document's text fields without secrets and control characters. Problems are already sanitised."""
     safe: dict[str, Any] = {}
     for part in ("config", "everything", "cluster", "driver"):
         safe[part] = {name: without_controls(masked(name, str(text))) for name, text in getattr(document, part).items()}
@@ -186,7 +189,7 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
 
 @cache
 def _versions() -> dict[str, str]:
-    """The versions of ycsbpy and of its installed libraries. Reading them takes as long as a small load."""
+    """Return the versions of ycsbpy and its libraries. Cached, because reading them takes as long as a small load."""
     versions = {"ycsbpy": __version__}
     for name in _PACKAGES:
         try:
@@ -211,7 +214,7 @@ def write_document(document: Document, path: str) -> None:
 
 
 def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
-    """One line for each window. They are read one by one, because a long run has many."""
+    """Yield the JSON of a phase's windows, one line each. They are streamed, because a long run has many."""
     gap = _WINDOWS
     for text in json_texts(windows):
         yield f"{gap}\n{text}"

@@ -1,8 +1,7 @@
-"""Writes the final figures in the formats of Java YCSB's exporters: lines of text, JSON objects, or a JSON array.
+"""Writes the final metrics in the formats of Java YCSB's exporters: lines of text, JSON objects, or a JSON array.
 
-Each series has lines such as ``[READ], AverageLatency(us), 560.15``. The numbers of operations by outcome
-(``Return=OK``) are under the name of their kind. Figures that only Java has (garbage collections, ``CLEANUP``) are
-omitted.
+Each series has lines such as ``[READ], AverageLatency(us), 560.15``. The operation counts by outcome (``Return=OK``)
+are under the operation's name. Metrics that only Java has (garbage collections, ``CLEANUP``) are omitted.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["Figure", "exported", "ordinal", "rendered"]
 
 Figure = tuple[str, str, int | float]
-"""Metric, measurement and value."""
+"""One entry of Java YCSB's output, as (metric, measurement, value)."""
 
 _RETURNS = {
     Outcome.OK: "OK",
@@ -35,13 +34,12 @@ _RETURNS = {
 
 
 def exported(exporter: str, summary: Summary, show: Latency, ranks: Sequence[float]) -> str:
-    """Return the figures of a phase in the format of ``exporter`` (``text``, ``json`` or ``jsonarray``), with a final
-    newline."""
+    """Format a phase's metrics for ``exporter`` (``text``, ``json`` or ``jsonarray``), with a final newline."""
     return rendered(exporter, list(_figures(summary, show, ranks)))
 
 
 def rendered(exporter: str, figures: Sequence[Figure]) -> str:
-    """Return figures in the exporter's format. Like Java, it writes integers and other numbers differently."""
+    """Format entries for a Java YCSB exporter. As in Java, integers and floats are written differently."""
     if exporter == "text":
         return "".join(f"[{metric}], {measurement}, {_java_number(value)}\n" for metric, measurement, value in figures)
     objects = [_object(*figure) for figure in figures]
@@ -84,7 +82,7 @@ def _returns(series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> 
 
 
 def ordinal(rank: float) -> str:
-    """Return a percentile as Java writes it: ``50th``, ``1st``, but ``99.9`` without an ending."""
+    """Format a percentile as Java YCSB does: ``50th``, ``1st``, but ``99.9`` without a suffix."""
     if rank % 1:
         return f"{rank:.12g}"
     whole = int(rank)

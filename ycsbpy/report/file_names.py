@@ -1,4 +1,4 @@
-"""What a user is told about the files of a result: that a name promises another format, and that they are written."""
+"""Messages about result files: a warning for a misleading file extension, and the list of files written."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ _WAYS = {
 
 
 def misleading_ending(file: str, content: str) -> str:
-    """A warning for a file that gets ``"an HTML report"`` or ``"JSON"``; empty if its name does not mislead."""
+    """Return a warning if a file's extension suggests another format than ``content``; otherwise empty.
+
+    ``content`` is ``"an HTML report"`` or ``"JSON"``.
+    """
     ending = PurePath(file).suffix.lower()
     if ending == _ENDINGS[content] or ending not in _WAYS:
         return ""
@@ -34,6 +37,9 @@ def misleading_ending(file: str, content: str) -> str:
 
 
 def written_line(files: Iterable[str | None]) -> str:
-    """``wrote run.html and run.json``; empty without a file. Who reads a pipe or a terminal has seen it already."""
+    """Return a message such as ``wrote run.html and run.json``; empty without files.
+
+    Pipes and terminals are not listed, because their reader has already seen the output.
+    """
     names = [printable(file, 400) for file in files if file and not is_stream(file)]
     return f"wrote {' and '.join(names)}" if names else ""

@@ -1,6 +1,7 @@
-"""Creates the files of a run, and checks beforehand that they can be written. Errors are one line.
+"""Writes a run's output files atomically, and checks beforehand that they are writable. Errors are one line.
 
-An earlier file stays until its successor is complete. A result that cannot be written is saved in another place.
+An existing file is kept until its replacement is complete. A result that cannot be written is saved in a fallback
+folder.
 """
 
 from __future__ import annotations
@@ -39,14 +40,15 @@ __all__ = [
 
 
 class SavedElsewhereError(RunError):
-    """A file could not be written, and its content is in another one."""
+    """A file could not be written, and its content was saved in a fallback folder instead."""
 
 
 class Successor:
-    """The next content of a file. Write it to ``path``, and then call ``complete`` or ``discard``. Raises ``OSError``.
+    """Replaces a file atomically. Write to ``path``, then call ``complete`` or ``discard``. Raises ``OSError``.
 
-    ``path`` is the file itself if that cannot be replaced, such as a pipe. So it is for a file that is ``growing``
-    during a run and has no earlier content: others can then follow it.
+    ``path`` is normally a temporary file. It is the target itself if that cannot be replaced, such as a pipe. A
+    ``growing`` file without earlier content is also written directly, so that other programs can follow it during a
+    run.
     """
 
     def __init__(self, path: str, *, private: bool = False, growing: bool = False) -> None:
@@ -73,7 +75,7 @@ class Successor:
                 self.path.chmod(mode)
 
     def complete(self) -> None:
-        """Replace the earlier file."""
+        """Replace the target file with the new content."""
         if self.path == self._target:
             return
         with self.path.open("ab") as file:
@@ -88,27 +90,26 @@ class Successor:
         self.path = self._target
 
     def discard(self) -> None:
-        """Keep the earlier file. Does nothing after ``complete``."""
+        """Delete the new content and keep the existing file. Does nothing after ``complete``."""
         if self.path != self._target:
             with suppress(OSError):
                 self.path.unlink()
 
 
 class GrowingFiles:
-    """Files that are written while a phase runs. One that replaces an earlier file has a temporary name until
-    ``complete``."""
+    """Output files that are written while a phase runs. Existing files are not replaced until ``complete``."""
 
     def __init__(self) -> None:
         self._successors: dict[str, Successor] = {}
 
     def add(self, path: str) -> str:
-        """Return where to write this file. Raises ``UsageError``."""
+        """Register an output file, and return the path to write to, which may be temporary. Raises ``UsageError``."""
         with _refuse_if_unwritable(path):
             self._successors[path] = Successor(path, growing=True)
         return str(self._successors[path].path)
 
     def complete(self) -> None:
-        """Replace the earlier files. Raises ``RunError``."""
+        """Move the new files over the existing ones. Raises ``RunError``."""
         for path, successor in self._successors.items():
             try:
                 successor.complete()
@@ -116,14 +117,14 @@ class GrowingFiles:
                 raise RunError(f"{successor.path}: cannot replace {printable(path)}: {error.strerror}") from error
 
     def discard(self) -> None:
-        """Keep the earlier files."""
+        """Delete the temporary files, and keep the existing ones."""
         for successor in self._successors.values():
             successor.discard()
 
 
 @contextmanager
 def replacing(path: str, *, private: bool = False) -> Iterator[Path]:
-    """Provide the place for a file's next content, which replaces it if the block succeeds. Raises ``RunError``."""
+    """Yield a temporary path that replaces ``path`` if the ``with`` block succeeds. Raises ``RunError``."""
     try:
         successor = Successor(path, private=private)
         try:
@@ -144,16 +145,16 @@ def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
     that were not recognised.
     """
     with replacing(path, private=private) as new, new.open("w", encoding="utf-8", errors="replace") as file:
-        file.writelines(parts)  # arguments in them may contain any bytes
+        file.writelines(parts)  # command-line arguments may contain any bytes
 
 
 def write_file(path: str, text: str, *, private: bool = False) -> None:
-    """Write the result of long work: ``write_whole`` with ``write_somewhere``."""
+    """Write a result atomically. If that fails, save it in a fallback folder and raise ``SavedElsewhereError``."""
     write_somewhere(path, lambda place: write_whole(place, [text], private=private))
 
 
 def write_files(texts: Mapping[str, str]) -> None:
-    """Like ``write_file`` for each path and its text, also if one of them fails."""
+    """Write each text to its path. All files are attempted before a ``RunError`` is raised for the failures."""
     errors = []
     for path, text in texts.items():
         try:
@@ -165,12 +166,14 @@ def write_files(texts: Mapping[str, str]) -> None:
 
 
 def write_somewhere(path: str, write: Callable[[str], object]) -> None:
-    """Call ``write(path)``. If it raises ``RunError``, for example because the disk is full, write the file in another
-    place, and raise a ``SavedElsewhereError`` that says where."""
+    """Call ``write(path)``, and fall back to another folder if it raises ``RunError``, as with a full disk.
+
+    After a fallback, raises a ``SavedElsewhereError`` that names the new path.
+    """
     try:
         write(path)
     except RunError as error:
-        if isinstance(error.__cause__, BrokenPipeError):  # the reader has seen enough
+        if isinstance(error.__cause__, BrokenPipeError):  # the reader closed the pipe
             raise
         for folder in _spare_folders():
             place = folder / Path(path).name
@@ -184,7 +187,7 @@ def write_somewhere(path: str, write: Callable[[str], object]) -> None:
 
 
 def _spare_folders() -> Iterator[Path]:
-    """Create private folders one by one, in places that are often on different disks."""
+    """Create and yield private fallback folders, in locations that are often on different disks."""
     with suppress(OSError):
         state_folder().mkdir(0o700, parents=True, exist_ok=True)
     for parent in (state_folder(), None, "/var/tmp", "/dev/shm"):  # noqa: S108  mkdtemp is safe there
@@ -193,9 +196,9 @@ def _spare_folders() -> Iterator[Path]:
 
 
 def is_stream(path: str) -> bool:
-    """Whether a new file must not replace this one: it is no regular file, or is open, like ``/dev/stdout``."""
+    """Whether a path must be written in place: a pipe, a device, or an open descriptor such as ``/dev/stdout``."""
     target = _expand_home(path)
-    with suppress(OSError):  # the attempt to write says what is wrong
+    with suppress(OSError):  # the write will report the error
         if not stat.S_ISREG(target.stat().st_mode):
             return True
         while not target.parent.samefile("/dev/fd"):
@@ -205,7 +208,7 @@ def is_stream(path: str) -> bool:
 
 
 def is_private(path: str) -> bool:
-    """Whether fewer people can read this file than a new one."""
+    """Whether a file's read permissions are stricter than the umask requires."""
     umask = os.umask(0o077)
     os.umask(umask)
     with suppress(OSError):

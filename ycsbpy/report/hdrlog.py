@@ -38,7 +38,7 @@ _LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compresse
 
 
 class _Log:
-    """The common part of both logs: the thread that writes, and the first error."""
+    """Base class of the HdrHistogram log writers. Writes in a background thread, and keeps the first error."""
 
     def __init__(self, unit: str) -> None:
         self._unit = unit
@@ -80,10 +80,10 @@ class _Log:
 
 
 class IntervalLog(_Log):
-    """One log for all series. Each line has a tag with the series."""
+    """Writes one HdrHistogram log for all series, with each line tagged by its series."""
 
     def __init__(self, path: str, unit: str = "ns") -> None:
-        """Raises ``UsageError`` if the file cannot be written."""
+        """Open the log file. Raises ``UsageError`` if it cannot be written."""
         super().__init__(unit)
         self._path = path
         self._file = open_for_writing(path)
@@ -102,10 +102,13 @@ class IntervalLog(_Log):
 
 
 class SeriesLogs(_Log):
-    """One log per series without tags, ``<prefix>READ.hdr``, with the series of Java YCSB."""
+    """Writes a separate HdrHistogram log for each series, such as ``<prefix>READ.hdr``, as Java YCSB does."""
 
     def __init__(self, prefix: str, place: Callable[[str], str] = str, unit: str = "ns") -> None:
-        """``place`` says where to write a file. Raises ``UsageError`` if files with this prefix cannot be written."""
+        """Check that files with this prefix can be created, or raise ``UsageError``.
+
+        ``place`` maps each log's name to the path that is actually written.
+        """
         super().__init__(unit)
         self._prefix = prefix
         self._place = place

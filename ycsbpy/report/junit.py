@@ -1,4 +1,4 @@
-"""Objectives and comparisons as JUnit's XML, which CI servers show as tests."""
+"""Writes SLO verdicts and comparisons as JUnit XML, which CI servers show as tests."""
 
 from __future__ import annotations
 
@@ -30,8 +30,10 @@ class _Case(NamedTuple):
 
 
 def write_junit(document: Document, path: str) -> None:
-    """Write a test for each objective, and one that fails for any other reason for an exit code. Raises ``RunError`` if
-    the file cannot be written."""
+    """Write a JUnit file with a test for each SLO, and one test for all other problems.
+
+    Raises ``RunError`` if the file cannot be written.
+    """
     verdicts = [verdict for phase in document.phases for verdict in phase.objectives]
     own = {verdict.problem for verdict in verdicts}
     cases = [_case_for_problems(document.command, (problem for problem in document.headlines if problem not in own))]
@@ -44,8 +46,11 @@ def write_junit(document: Document, path: str) -> None:
 
 
 def comparison_junit(comparison: Comparison) -> str:
-    """A test for each condition and figure. An inconclusive one is skipped, unless that fails the gate. Without
-    conditions, each figure is a test that fails if it got slower."""
+    """Return JUnit XML with a test for each ``--fail-on`` condition and metric.
+
+    Inconclusive tests are skipped, or fail with ``--fail-inconclusive``. Without conditions, each metric is a test that
+    fails if it got slower.
+    """
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
     outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]

@@ -33,8 +33,7 @@ _TEXT_WIDTH = 78
 
 
 def live_line(stream: TextIO | None = None) -> LiveLine | None:
-    """Return a live line if the stream (by default standard error) is a terminal that supports it, and ``None``
-    otherwise."""
+    """Create a live progress display, or return ``None`` if the stream (default: stderr) is not a capable terminal."""
     stream = stream or sys.stderr
     if not stream.isatty() or os.environ.get("TERM", "").lower() in ("dumb", "unknown"):
         return None
@@ -42,7 +41,7 @@ def live_line(stream: TextIO | None = None) -> LiveLine | None:
 
 
 class LiveLine:
-    """Draws the progress; use it as a context manager."""
+    """Draws a run's live progress on a terminal. Use it as a context manager."""
 
     def __init__(self, stream: TextIO) -> None:
         from rich.console import Console
@@ -94,7 +93,7 @@ class LiveLine:
         self._bars.refresh()
 
     def clear(self) -> None:
-        """Show nothing until the next progress."""
+        """Hide the display until the next progress update."""
         if self._task is not None:
             self._bars.remove_task(self._task)
             self._task = self._phase = None
@@ -107,7 +106,7 @@ class LiveLine:
 
 
 def facts(progress: Progress) -> str:
-    """Return the figures of the line, such as ``25%   4,012 ops/s   p99 1.2 ms   0 errors   0:21 left``."""
+    """Format the progress metrics, such as ``25%   4,012 ops/s   p99 1.2 ms   0 errors   0:21 left``."""
     share = _share(progress)
     parts = [f"{progress.ended:,} done" if share is None else f"{share:4.0%}"]
     if progress.window is not None:
@@ -147,7 +146,7 @@ def stores_line(progress: Progress) -> str:
 
 
 def event_line(event: ClusterEvent) -> str:
-    """An event with its time of day: ``14:03:12  store 4 at 10.0.0.4:20160 does not answer``."""
+    """Format a cluster event with its local time: ``14:03:12  store 4 at 10.0.0.4:20160 does not respond``."""
     return f"{datetime.fromtimestamp(event.wall_ns / NS_PER_SECOND):%H:%M:%S}  {event.text}"  # noqa: DTZ006  local time
 
 

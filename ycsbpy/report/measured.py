@@ -1,4 +1,4 @@
-"""A report as evidence: its name, whether it failed, and its figures with their errors."""
+"""Extracts the inputs of a comparison from a report: settings, failures, and metrics with their standard errors."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ if TYPE_CHECKING:
 __all__ = ["NamedDocument", "differing", "with_unset_variables"]
 
 _FULL_S = 0.9
-"""A window that is shorter is the last one of a run, and incomplete."""
+"""The minimum length of a complete window, in seconds. Only a run's last window is shorter."""
 _PACED_SPREAD = 0.002
-"""The spread between the rates of runs that keep up with their target."""
+"""The relative standard deviation of throughput between runs that reach their target rate."""
 _NOT_ABOUT_THE_RUN = (Kind.GOT_SLOWER, Kind.NOT_COMPARED, Kind.INCONCLUSIVE, Kind.FILE_NOT_WRITTEN)
 _NOT_AFFECTING = {entry.name for entry in PROPERTIES if not entry.affects_result}
 
 
 @dataclass(frozen=True)
 class NamedDocument:
-    """A document and the name of its file."""
+    """A report and its file name, with the settings and estimates that comparisons need."""
 
     name: str
     document: Document
@@ -52,7 +52,7 @@ class NamedDocument:
 
     @property
     def started_s(self) -> float:
-        """When it began, in seconds since 1970; 0 if it has no phase."""
+        """The start of the measured phase in seconds since 1970; 0 if the report has no phase."""
         return self.document.phases[-1].started_wall_ns / 1e9 if self.document.phases else 0.0
 
     @property
@@ -61,7 +61,7 @@ class NamedDocument:
         left_out = _NOT_AFFECTING | set(str(self.document.environment.get("not_affecting", "")).split())
         everything = settings_as_today(self.document.everything)
         settings = {name: text for name, text in everything.items() if name not in left_out}
-        if "cluster" in settings:  # a scenario's; comparisons add the kind of cluster under this name
+        if "cluster" in settings:  # a scenario's parameter; comparisons use this key for the kind of cluster
             settings["the parameter cluster"] = settings.pop("cluster")
         if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name
             del settings["table"]
@@ -70,19 +70,19 @@ class NamedDocument:
 
     @property
     def has_seconds(self) -> bool:
-        """Whether it has histograms for each second. Reports of schema 1 do not."""
+        """Whether the report has histograms for each second. Reports of schema 1 do not."""
         return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:BLOCKS])
 
     @property
     def has_figures(self) -> bool:
-        """Whether any operation succeeded, or a search found a rate."""
+        """Whether any operation succeeded, or a capacity search found a rate."""
         if self.document.capacity is not None:
             return bool(self.document.capacity.rate)
         return any(TOTAL in run.series and run.throughput > 0 for run in self.document.phases[-1:])
 
     @property
     def run(self) -> Summary:
-        """The measured phase. Raises ``UsageError`` if it has no figures."""
+        """The measured (last) phase. Raises ``UsageError`` if no operation succeeded."""
         phases = self.document.phases
         if not phases or not (self.has_figures or self.document.capacity):
             raise UsageError(f"{self.name}: no operation succeeded in this run, so there is nothing to compare")
@@ -106,8 +106,10 @@ class NamedDocument:
 
     @property
     def has_waiting(self) -> bool:
-        """Whether its response times can be compared. If a run misses its target, they grow until it ends, so they only
-        tell how long it was."""
+        """Whether the run has response times that can be compared.
+
+        If a run misses its target rate, its response times keep growing, and reflect only its duration.
+        """
         return self.run.series[TOTAL].response is not None and not self.missed_target
 
     def kept_up_with(self, target: float) -> bool:
@@ -116,7 +118,7 @@ class NamedDocument:
 
     @cached_property
     def blocks(self) -> Sequence[Window]:
-        """The full seconds, joined to a few blocks. Empty if the report has no histograms for its seconds."""
+        """The run's windows, merged into a few equal segments. Empty if the report has no per-second histograms."""
         windows, blocks = self.run.windows, []
         if not self.has_seconds:
             return ()
@@ -124,14 +126,14 @@ class NamedDocument:
             block = None
             for place in group:
                 window = windows[place]
-                window = Window(window.start_ns, window.end_ns, window.series)  # the stores' figures only cost time
+                window = Window(window.start_ns, window.end_ns, window.series)  # skips the costly store metrics
                 block = window if block is None else block.until(window)
             if block is not None and block.seconds >= _FULL_S:
                 blocks.append(block)
         return blocks
 
     def rate(self) -> Estimate:
-        """The rate of the run, in which "not found" is an answer too, or the rate that the search found."""
+        """Estimate the run's throughput, including "not found" results, or the rate that a capacity search found."""
         if (capacity := self.document.capacity) is not None:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
@@ -145,8 +147,7 @@ class NamedDocument:
         return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
     def overall(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
-        """The figures of all operations that users of sysbench publish: ``mean`` and ``p95``, and for a run of an SQL
-        scenario ``tps``, ``qps`` and ``tpmc``."""
+        """Estimate the sysbench-style totals: ``mean`` and ``p95``, plus ``tps``, ``qps`` and ``tpmc`` for SQL."""
         figures, rate = {}, self.rate()
         if self.document.capacity is None:
             error_of_mix = self.run.accounting.ok**-0.5 if len(self.kinds) > 1 else 0.0
@@ -164,7 +165,7 @@ class NamedDocument:
     def latencies(
         self, kind: str, ranks: Sequence[float], level: float, *, service: bool = False
     ) -> dict[Figure, Estimate]:
-        """The percentiles of one kind of operation."""
+        """Estimate the latency percentiles and the rate of one kind of operation."""
         whole = self.run.series[kind].latencies(service=service)
 
         def percentile_ns(rank: float) -> int:
@@ -179,14 +180,14 @@ class NamedDocument:
 
 
 def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:
-    """A report lists only the session variables that were set. Add those of the other reports as ``DEFAULT``."""
+    """Add the MySQL session variables that only other reports have set, with the value ``DEFAULT``."""
     unset = {name: "DEFAULT" for each in settings for name in each if name.startswith("mysql.session.")}
     unset.pop("mysql.session.*", None)
     return [{**unset, **each} for each in settings]
 
 
 def differing(settings: Sequence[Mapping[str, str]]) -> list[str]:
-    """The names that have several values. A property that an older version did not have is no difference."""
+    """Return the names of the settings whose values differ. A setting missing from an older report is no difference."""
     settings = with_unset_variables(settings)
     names = sorted({name for each in settings for name in each})
     return [name for name in names if len({each[name] for each in settings if name in each}) > 1]

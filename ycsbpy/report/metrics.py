@@ -1,7 +1,7 @@
 """Prometheus metrics of a running phase, for ``--metrics-listen``.
 
-The figures are added up once a second from the windows of the run. Histograms are computed only when somebody asks for
-them, so the metrics cost next to nothing. The server ends with the run.
+The run's windows are accumulated once a second. Histograms are computed only when they are scraped, so the metrics cost
+next to nothing. The server ends with the run.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["Metrics", "serving"]
 
 _BUCKETS_NS = [factor * 10**power for power in range(4, 10) for factor in (10, 15, 20, 30, 50, 70)]
-"""From 0.1 ms to 70 s. Quantiles that are computed from these buckets differ from the real ones by at most a fifth."""
+"""Histogram bucket bounds from 0.1 ms to 70 s. Quantiles computed from them are accurate to within 20 %."""
 
 _CALL_COUNTERS = {
     "calls": "Calls of a scenario's operations.",
@@ -48,22 +48,22 @@ _CALL_COUNTERS = {
     "own_ns": "Time in which operations waited for no call.",
     "paused_ns": "Time between conflicts and the next attempts.",
 }
-"""The fields of ``CallCounts``."""
+"""The ``CallCounts`` fields that are exported as counters, with their help texts."""
 
 
 class Metrics(Silent):
-    """An observer that adds up the windows of a phase. It starts again with each phase."""
+    """Accumulates a phase's windows and exposes them as Prometheus metrics. Resets with each phase."""
 
     def __init__(self, objectives: Sequence[Objective] = ()) -> None:
         self._objectives = objectives
         self._last: Progress | None = None
         self._due = 0.0
-        """How many records were planned until now, if there is a target rate."""
+        """The number of records that were due so far, if there is a target rate."""
         self._series: dict[str, WindowSeries] = {}
         self._stores: dict[int, StoreWindow] = {}
 
     def progress(self, progress: Progress) -> None:
-        """Add a window."""
+        """Add the latest window to the totals."""
         if self._last is None or progress.phase != self._last.phase:
             self._series, self._stores, self._due = {}, {}, 0.0
         self._last = progress
@@ -74,7 +74,7 @@ class Metrics(Silent):
         self._stores = added((self._stores, progress.window.stores))
 
     def collect(self) -> Iterator[Metric]:
-        """The metrics, for the registry of ``prometheus_client``."""
+        """Yield the metrics. The registry of ``prometheus_client`` calls this on each scrape."""
         from prometheus_client.core import GaugeMetricFamily, InfoMetricFamily
 
         yield InfoMetricFamily("ycsbpy", "The version of ycsbpy.", value={"version": __version__})
@@ -126,7 +126,7 @@ class Metrics(Silent):
         return family
 
     def _latencies(self, phase: str) -> Iterator[Metric]:
-        """Histograms of the successful operations."""
+        """Yield the latency histograms of the successful operations."""
         from prometheus_client.core import HistogramMetricFamily
 
         labels = ["phase", "operation"]

@@ -1,4 +1,4 @@
-"""Tells whether runs of a scenario have done different work, because of its parameters or of a release of ycsbpy."""
+"""Detects runs of a scenario that did different work, because of their parameters or their version of ycsbpy."""
 
 from __future__ import annotations
 
@@ -17,18 +17,20 @@ __all__ = ["changed_loads", "changed_statements", "parameters_of_test"]
 
 
 def parameters_of_test(document: Document) -> tuple[str, ...]:
-    """The parameters whose values make another test or another size of data. The other parameters of a user's scenario
-    may choose between designs, which are worth ranking."""
+    """Return the scenario parameters that select the test or the data size, and so make runs incomparable.
+
+    Other parameters of a custom scenario may choose between designs, which are worth ranking.
+    """
     names = set(document.environment.get("load_parameters", ()))
     model = document.everything.get("workload", "").removeprefix("scenario ")
     if model in IDENTITIES:
         names.update(scenario_in(Script.read(model)).parameters)
-        names -= dict(IDENTITIES[model].earlier_values).keys()  # these only say how the same rows are loaded
+        names -= dict(IDENTITIES[model].earlier_values).keys()  # these only affect how the same rows are loaded
     return tuple(sorted(names))
 
 
 def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
-    """A warning for each shipped model whose statements differ between the runs with these settings."""
+    """Return a warning for each built-in scenario whose statements differ between the runs with these settings."""
     checksums = {each.get(CHECKSUM) for each in settings}
     return [
         f"{model} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
@@ -38,7 +40,7 @@ def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
 
 
 def changed_loads(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
-    """A warning for each shipped model whose tables were loaded in different ways, although that was not ``varied``."""
+    """Return a warning for each built-in scenario whose load settings differ, apart from the ``varied`` ones."""
     warnings = []
     for model, identity in IDENTITIES.items():
         of_load = {*identity.table_parameters, *dict(identity.earlier_values)} - {*varied}

@@ -22,7 +22,7 @@ _BARS, _BAR, _HEIGHT = 60, 4, 22
 
 
 def html(summary: Summary) -> str:
-    """The problems, the main figures, the tables and the details, in the order of the terminal."""
+    """Render a phase as HTML: problems, key metrics, tables and details, in the same order as on a terminal."""
     glances = summary.glances(over_time=True)
     columns = columns_of(glances)
     rows = [["", *(column.title for column in columns), "p99 over time"]]
@@ -41,7 +41,7 @@ def html(summary: Summary) -> str:
 
 
 def _table(rows: Iterable[Sequence[str]], numbers: Container[int] = ()) -> str:
-    """A table whose cells are HTML. If some columns are ``numbers``, the first row has the titles."""
+    """Render a table from HTML cells. If ``numbers`` lists any numeric columns, the first row is the header."""
     lines = []
     for number, row in enumerate(rows):
         tag = "th" if numbers and number == 0 else "td"

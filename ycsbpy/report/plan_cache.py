@@ -1,4 +1,4 @@
-"""Says which statement misses TiDB's plan cache most often, and what helps."""
+"""Reports the statement that misses TiDB's plan cache most often, with advice."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["plan_cache_lines"]
 
 
 def plan_cache_lines(summary: Summary) -> list[tuple[str, str]]:
-    """One pair of a title and a sentence, or none if no hit rate is low."""
+    """Return a (title, sentence) pair on the worst plan cache hit rate, or nothing if no rate is low."""
     counters = counters_of(summary.diagnosis) if summary.diagnosis else None
     if counters is None or not counters.low_plan_cache:
         return []

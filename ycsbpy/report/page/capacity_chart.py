@@ -1,4 +1,4 @@
-"""The latency over the rate, from the steps of ``ycsbpy capacity``: it shows how far the cliff is."""
+"""Charts latency against rate for a capacity search, which shows how close the database is to saturation."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ __all__ = ["capacity_section", "overlaid_curves"]
 
 
 def capacity_section(capacity: Capacity) -> str:
-    """How certain the answer is, and the chart."""
+    """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""
     reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
     notes = "\n".join(f"<p>{escape(line)}</p>" for line in (*answer(capacity)[1:], *higher_rate(capacity), *reasons))
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_figure(capacity)}\n<h2>The run at this rate</h2>"
 
 
 def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
-    """The curves of several searches, each with its name and colour. Empty if no operation succeeded."""
+    """Chart the latency curves of several (name, colour, capacity) results. Empty if no operation succeeded."""
     lines, objectives = [], dict.fromkeys(capacity.shown_objective for _, _, capacity in searches)
     for name, colour, capacity in searches:
         rank = float(capacity.shown_objective.figure[1:])
@@ -41,8 +41,10 @@ def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
 
 
 def _figure(capacity: Capacity) -> str:
-    """A dot for each rate, hollow if it missed an objective; the limit as a line, and the answer as a band as wide as
-    its interval. Empty if no operation succeeded."""
+    """Chart the latency at each tested rate. Empty if no operation succeeded.
+
+    Rates that missed an SLO are hollow dots. The SLO's limit is a line, and the capacity's interval is a band.
+    """
     objective = capacity.shown_objective
     points = [point for point in capacity.points if point.percentiles_ns.get(50.0)]
     if not points:

@@ -34,11 +34,11 @@ _LONGEST_HEADLINE = 70
 def comparison_report(
     comparison: Comparison, old: Sequence[NamedDocument] = (), new: Sequence[NamedDocument] = ()
 ) -> str:
-    """The HTML document, with the latency curves of these runs."""
+    """Render a comparison as an HTML page, with the latency curves of these runs."""
     (title, speed), *more = headline(comparison)
     kind = _KINDS.get(speed, "good")
     lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
-    if len(title) > _LONGEST_HEADLINE and title.endswith("%)"):  # its many figures follow in small print
+    if len(title) > _LONGEST_HEADLINE and title.endswith("%)"):  # the metrics follow in small print
         lines.insert(0, (kind, title))
         title, _, _ = title.rpartition(" (")
     lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
@@ -69,7 +69,7 @@ def _kinds(comparison: Comparison) -> list[str]:
 
 
 def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> str:
-    """A line for each run, in the colour of its side: over the percentiles, or for searches over the rate."""
+    """Chart each run's latency by percentile, or by rate for capacity searches. Old and new differ in colour."""
     _, old_title, new_title, *_ = head(comparison)
     runs = [
         (f"{title} ({number})" if len(side) > 1 else title, colour, each)
@@ -93,7 +93,7 @@ def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[
 
 
 def _changes(comparison: Comparison) -> str:
-    """One panel for each kind of operation; empty if the runs were too short for any interval."""
+    """Chart each percentile's change, with a panel per operation. Empty if the runs were too short for intervals."""
     rows = [(row.kind, row.rank, row.change) for row in comparison.rows if row.rank and interval_text(row.change)]
     are_factors = any(change.high >= 1 for _, _, change in rows)
 

@@ -4,13 +4,13 @@
 // Charts with the same time axis share a view: the cursor and the zoom. The colours come from the style sheet, so a
 // chart follows the reader's theme and prints like text.
 
-const LEFT = 52; // at least; longer labels get more room
+const LEFT = 52; // the minimum left margin; it grows for long labels
 const RIGHT = 10;
 const TOP = 7;
 const HEIGHT = 132;
 const HEIGHT_ALONE = 300; // of a figure with a single panel
 const HEIGHT_OF_BARS = 190;
-const BARS_WIDTH = 0.72; // the share of a position that the bars of all lines fill
+const BARS_WIDTH = 0.72; // the fraction of an axis step that a group of bars fills
 const WIDEST_BAR = 130;
 const AXIS_HEIGHT = 22;
 const LANE_HEIGHT = 25;
@@ -19,7 +19,7 @@ const WIDE_CHARACTER = 8; // of digits in wide fonts
 const SHORTEST_DRAG = 6;
 const MOST_EVENTS = 3;
 const REFRESH_MS = 2000;
-// The first one that fits is shown.
+// Usage hints. The first one that fits the chart's width is shown.
 const HINTS = matchMedia("(hover: none)").matches
   ? ["Touch a chart to read its values."]
   : ["Point at a chart to read its values. Drag to zoom, click a name to hide its line.", "Point to read values, drag to zoom."];
@@ -57,7 +57,7 @@ function clock(seconds) {
   return hours ? `${hours}:${two(minutes)}:${two(whole % 60)}` : `${minutes}:${two(whole % 60)}`;
 }
 
-// How values of each unit are written, beside a line and at the axis.
+// The formatters for each unit: `text` for the legend, `tick` for the axis.
 const UNITS = {
   count: { text: grouped, tick: short },
   us: { text: duration, tick: (us) => (us ? duration(us).replace(".0 ", " ") : "0") },
@@ -128,7 +128,7 @@ const AXES = {
   },
 };
 
-// An axis with a name at each whole number. A name that has too little room keeps its end, where names mostly differ.
+// Return a category axis, with a name at each integer. A truncated name keeps its end, where names usually differ.
 function axisOfNames(names) {
   return {
     place: (index) => index,
@@ -156,7 +156,7 @@ function sortPoints(line) {
   for (const key of ["x", "y", "low", "high", "hollow"]) if (line[key]) line[key] = line.turn.map((index) => line[key][index]);
 }
 
-// The index of the value that a line has at a position, or -1.
+// Return the index of a line's point at a position, or -1.
 function indexAt(line, at, stepped) {
   const { x } = line;
   if (!x.length) return -1;
@@ -204,7 +204,7 @@ function pathOf(points, stepped) {
 
 // ---- charts ----
 
-// What the charts with a common axis share.
+// The cursor and zoom state shared by charts with a common axis.
 class View {
   cursor = null;
   range = null;
@@ -224,7 +224,7 @@ class View {
   }
 }
 
-const views = new Map(); // of the charts over time, by the beginning of their time axis
+const views = new Map(); // the views of time charts, by their start time
 
 // Give each line the `top` of its layer: the sum of its values and those of the lines before it.
 function stack(lines) {
@@ -242,7 +242,7 @@ class Chart {
     new ResizeObserver(() => this.draw()).observe(figure);
   }
 
-  // Show the data of a figure. It is another one if the page was refreshed.
+  // Load and draw the data in `source`, which is a new <figure> element if the page was refreshed.
   show(source) {
     const data = JSON.parse(source.querySelector("script").textContent);
     this.axis = data.names ? axisOfNames(data.names) : AXES[data.x];
@@ -321,7 +321,7 @@ class Chart {
     this.point();
   }
 
-  // The events above the charts. An event with a label also has a line through all charts.
+  // Draw the event markers above the charts. An event with a label also has a line through all charts.
   drawLane() {
     const lane = this.plots.querySelector(".lane");
     const marks = this.visibleMarks();
@@ -363,7 +363,7 @@ class Chart {
       });
     const low = values.reduce((a, b) => Math.min(a, b), Infinity);
     const high = values.reduce((a, b) => Math.max(a, b), -Infinity);
-    if (panel.bars) return roundSteps(0, high > 0 ? 1.1 * high : 1, 4); // with room for the figure above a bar
+    if (panel.bars) return roundSteps(0, high > 0 ? 1.1 * high : 1, 4); // leaves space for the label above a bar
     if (panel.log && high > 0) return logSteps(Math.max(low, high / 1e6, 0.01), high);
     const top = high > 0 || low < 0 ? Math.max(0, high) : 1;
     const ticks = roundSteps(Math.min(0, low === Infinity ? 0 : low), top, 4);
@@ -412,7 +412,7 @@ class Chart {
       `${grid.join("")}${times.join("")}<svg ${size} ${inner}>${this.drawGuides(panel)}${lines}</svg>`;
   }
 
-  // Events, limits and intervals.
+  // Return the SVG for a panel's event lines, limit lines and interval bands.
   drawGuides(panel) {
     const bottom = TOP + this.height;
     const marks = this.visibleMarks().filter(({ label }) => label).map(({ at }) => {
@@ -464,7 +464,7 @@ class Chart {
     return `${area}<path class="line ${colour}" d="${path}"/>${dots}`;
   }
 
-  // A bar with its interval, and with its figure if that fits.
+  // Return the SVG for a bar with its interval, and with its value if that fits.
   drawBar(panel, line, [x, y, index]) {
     const room = ((this.xOf(1) - this.xOf(0)) * BARS_WIDTH) / panel.lines.length;
     const width = Math.min(WIDEST_BAR, 0.9 * room);
@@ -634,7 +634,7 @@ function replaceContent(element, fresh) {
   }
 }
 
-// The page of a playground has an element that is refreshed. The server renders it.
+// Periodically reload a server-rendered element, as on a playground's page.
 async function refresh(element) {
   try {
     const answer = await fetch(element.dataset.refresh, { cache: "no-store" });

@@ -1,4 +1,4 @@
-"""Parts that several reports use."""
+"""HTML building blocks that several reports share."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ __all__ = ["heading", "page_title", "table", "verdict_list"]
 
 
 def heading(subject: str, answer: str, kind: str) -> str:
-    """What was measured, and below it the answer, whose kind is ``bad`` or ``good``."""
+    """Render a page's heading: what was measured, and the result below it. ``kind`` is ``bad`` or ``good``."""
     above = f"<p><b>{escape(subject)}</b></p>\n" if subject and subject != answer else ""
     return f'{above}<h1 class="{kind}">{escape(answer)}</h1>'
 
 
 def page_title(subject: str, answer: str, kind: str) -> str:
-    """The title for a browser's tab. A bad answer comes before the subject, because a tab shows only the beginning."""
+    """Return the title for a browser tab. A bad result comes first, because a tab shows only the beginning."""
     parts = (answer, subject) if kind == "bad" else (subject, answer)
     return " · ".join(filter(None, dict.fromkeys(parts)))
 
 
 def verdict_list(lines: Iterable[tuple[str, str]]) -> str:
-    """A list of sentences. Each has a sign for its kind: ``bad``, ``warn`` or ``good``."""
+    """Render (kind, sentence) pairs as a list. The kind, ``bad``, ``warn`` or ``good``, selects the icon."""
     items = "\n".join(f'<li class="{kind}">{escape(text)}</li>' for kind, text in lines)
     return f'<ul class="verdict">\n{items}\n</ul>'
 
@@ -32,8 +32,10 @@ def verdict_list(lines: Iterable[tuple[str, str]]) -> str:
 def table(
     head: Sequence[str], rows: Iterable[Sequence[str]], *, kind: str = "", texts: int = 1, rare: Collection[int] = ()
 ) -> str:
-    """A table. The first ``texts`` columns are text, the others are numbers. The cells are HTML. A phone does not show
-    the columns in ``rare``."""
+    """Render a table from HTML cells.
+
+    The first ``texts`` columns are text, and the rest are numbers. Narrow screens hide the columns in ``rare``.
+    """
     kinds = ["" if column < texts else "number" for column in range(len(head))]
     kinds = [f"{kind} rare" if column in rare else kind for column, kind in enumerate(kinds)]
 

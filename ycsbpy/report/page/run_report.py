@@ -1,4 +1,4 @@
-"""The report of ``load`` and ``run`` as an HTML page: the answer first, then what happened over time, then details."""
+"""Renders the HTML report of ``load`` and ``run``: the main result first, then charts over time, then details."""
 
 from __future__ import annotations
 
@@ -40,16 +40,16 @@ __all__ = ["run_report", "write_page"]
 
 _LONGEST_HEADLINE = 110
 _MOST_EVENTS = 1000
-"""If there are more, the page shows only the important ones."""
+"""Above this number of cluster events, the page shows only the important ones."""
 _MOST_OPEN_EVENTS = 12
-"""A longer list of events is closed at first."""
+"""A list with more events than this is collapsed by default."""
 _SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.OBJECTIVES, Topic.PLAN_CACHE)
 _SLOW = 2.0
-"""A store is marked if its p99 is this many times that of the median store."""
+"""A store is highlighted if its p99 exceeds the median store's by this factor."""
 
 
 def run_report(document: Document) -> str:
-    """The HTML document."""
+    """Render a run's result as a complete HTML page."""
     measured = document.phases[-1] if document.phases else None
     problems = [problem for problem in document.headlines if problem.exit_code]
     title = headline(measured) if measured is not None else "Nothing was measured"
@@ -80,7 +80,7 @@ def write_page(document: Document, path: str) -> None:
 
 
 def headline(summary: Summary) -> str:
-    """The main figures of a phase, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
+    """Format a phase's key metrics, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
     glance = summary.glance()
     if summary.tps:
         return overall_text(summary)
@@ -92,7 +92,7 @@ def headline(summary: Summary) -> str:
 
 
 def _origin(document: Document) -> str:
-    """When and on what the command ran."""
+    """Render the line that states when and on which server the command ran."""
     cluster = document.cluster
     where = document.driver.get("server") or cluster.get("pd", document.database)
     where = "an embedded cluster" if document.is_embedded else where
@@ -103,7 +103,7 @@ def _origin(document: Document) -> str:
 
 
 def verdict(document: Document, title: str) -> str:
-    """The failures, what was proven, the warnings and the objectives, without the one that is the title."""
+    """Render the list of failures, passed checks, warnings and SLO verdicts, except the one used as ``title``."""
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
     lines += [("warn", text) for text in other_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]
@@ -187,7 +187,7 @@ _REQUESTS = '<p class="soft">A failed request is retried if possible, so its ope
 
 
 def _stores(summary: Summary) -> str:
-    """The requests to each store. A store that is much slower than the others is marked."""
+    """Render the table of requests per store, highlighting stores that are much slower than the others."""
     totals = index_of(summary.windows).stores
     if not totals:
         return ""
@@ -224,7 +224,7 @@ def _errors(summary: Summary) -> str:
 
 
 def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
-    """What happened in the cluster, with the time since the phase began."""
+    """Render the list of cluster events, with their times since the phase began."""
     if not events:
         return ""
     entries = [
@@ -239,7 +239,7 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
 
 
 def environment_section(document: Document) -> str:
-    """What was run where, with which versions and settings, and how to repeat it."""
+    """Render the section with a run's servers, versions and settings, and how to reproduce it."""
     pairs = [(title, text) for phase in document.phases for title, text in details(phase) if title not in _SHOWN_ABOVE]
     pairs += circumstances(document)
     setups = [setup for summary in document.phases if (setup := setup_of(summary)) is not None]

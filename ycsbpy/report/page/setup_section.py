@@ -14,8 +14,10 @@ __all__ = ["setup_section"]
 
 
 def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], without: str, more: str = "") -> str:
-    """The section "What was run". ``pairs`` are titles and texts. ``without`` is shown if there are no ``properties``.
-    ``more`` is HTML that follows them."""
+    """Render the section "What was run" from (title, text) pairs and the run's properties.
+
+    ``without`` is shown if there are no properties. ``more`` is appended as HTML.
+    """
     items = []
     for name, text in pairs:
         if text:

@@ -14,11 +14,14 @@ if TYPE_CHECKING:
 __all__ = ["spectrum", "spectrum_figure"]
 
 _STEPS = 16
-"""Points between 90 % and 99 %, between 99 % and 99.9 %, and so on."""
+"""The number of points between 90 % and 99 %, between 99 % and 99.9 %, and so on."""
 
 
 def spectrum_figure(name: str, summary: Summary) -> str:
-    """The figure; empty if no operation succeeded. With a target rate, it has two lines for each kind of operation."""
+    """Chart latency by percentile; empty if no operation succeeded.
+
+    With a target rate, each kind of operation has two lines: response time and service time.
+    """
     lines: list[Line] = []
     for colour, kind in enumerate(kind for kind in sorted(summary.by_kind) if kind in summary.series):
         series = summary.series[kind]
@@ -36,7 +39,7 @@ def spectrum_figure(name: str, summary: Summary) -> str:
 
 
 def spectrum(counts: LatencyCounts) -> list[tuple[float, float]]:
-    """Percentiles up to the one that has a single operation above it."""
+    """Return (percentile, microseconds) points, up to the percentile that only one operation exceeds."""
     if not counts.total:
         return []
     last = math.floor(_STEPS * math.log10(counts.total))

@@ -1,4 +1,4 @@
-"""The page of a sweep, or of several reports: the best variant and its chart, a table, and more charts."""
+"""Renders the HTML report of a sweep or of several runs: the best variant, a table of all variants, and charts."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep_result import SweepResult
 
     _Series = Mapping[str, Sequence["_Dot"]]
-    """The dots of each line, by its name."""
+    """The points of each chart line, by the line's name."""
 
 __all__ = ["sweep_report"]
 
@@ -42,7 +42,7 @@ _FIGURES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _FAR_APART = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
-"""The second blue comes last."""
+"""The order in which lines get their colours. The second blue comes last."""
 
 
 class _Dot(NamedTuple):
@@ -53,7 +53,7 @@ class _Dot(NamedTuple):
 
 
 def sweep_report(result: SweepResult) -> str:
-    """The HTML document."""
+    """Render a sweep's result as a complete HTML page."""
     result = with_names_of_servers(result)
     size = counted(len(result.points), "run")
     if not result.is_trend:
@@ -111,7 +111,7 @@ def _table(cells: Sequence[Sequence[str]], kind: str, rare: Sequence[int] = ()) 
 
 
 def _subject(result: SweepResult) -> str:
-    """What the runs have measured: ``Workload A on TiKV, by threadcount``. Empty if no run has a report."""
+    """Describe what the runs measured: ``Workload A on TiKV, by threadcount``. Empty if no run has a report."""
     subjects = [point.subject for point in result.points if point.subject]
     named = set()
     if len({each.work for each in subjects}) > 1:
@@ -125,8 +125,10 @@ def _subject(result: SweepResult) -> str:
 
 
 def _over_values(variants: Sequence[Variant]) -> list[str]:
-    """The charts, beginning with the figure that decides. The axis has the numeric variable with the most values. Each
-    combination of the others is a line."""
+    """Chart each metric against the varied values, starting with the metric that ranks the variants.
+
+    The x axis is the numeric variable with the most values. Each combination of the other variables is a line.
+    """
     if not any(variant.figures for variant in variants):
         return []
     values = {name: list(dict.fromkeys(each.values[name] for each in variants)) for name in variants[0].values}
@@ -161,7 +163,10 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
 
 
 def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
-    """The last search of each variant has a curve of its own. Runs are joined in the order of their values."""
+    """Chart latency against throughput, with a line through the variants of each group.
+
+    For capacity sweeps, each variant's last search is a separate curve.
+    """
     variants = [variant for group in groups.values() for variant in group if variant.figures]
     searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}
     if len(searches) == len(variants):
@@ -175,7 +180,7 @@ def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
 
 
 def _over_dates(variants: Sequence[Variant]) -> str:
-    """The section "Trend", with a dot for each run; empty if no variant has several runs."""
+    """Render the section "Trend", with a dot for each run; empty if no variant has several runs."""
     series = {}
     for variant in variants:
         if len(variant.points) > 1 and variant.figures:
@@ -220,7 +225,7 @@ def _lines(series: _Series, name: str) -> list[Line]:
 
 
 def _servers(rows: Sequence[Variant]) -> str:
-    """A row for each setup of a server, with the variants that had it."""
+    """Render the section "Durability", with a row for each server setup and the variants that used it."""
     names: dict[tuple[str, str, str], list[str]] = {}
     for row in rows:
         for point in row.points:
@@ -258,7 +263,7 @@ def _paragraphs(title: str, texts: Sequence[tuple[str, str]]) -> str:
 
 
 def _setup(result: SweepResult) -> str:
-    """When and where the runs were made, and the properties that they share."""
+    """Render the section on when and where the runs were made, with the properties that they share."""
     points = sorted((point for point in result.points if point.started_s), key=lambda point: point.started_s)
     if not points:
         return ""

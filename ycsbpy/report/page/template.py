@@ -13,18 +13,18 @@ __all__ = ["file_page", "page", "script", "style"]
 
 @cache
 def style() -> str:
-    """The style sheet."""
+    """Return the CSS that all pages share."""
     return files("ycsbpy.report.page").joinpath("page.css").read_text(encoding="utf-8")
 
 
 @cache
 def script() -> str:
-    """The script that draws the charts."""
+    """Return the JavaScript that draws the charts."""
     return files("ycsbpy.report.page").joinpath("page.js").read_text(encoding="utf-8")
 
 
 def page(title: str, body: str, *, head: str = "") -> str:
-    """A complete HTML document."""
+    """Wrap a title and a body in a complete HTML document."""
     return (
         f'<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n<title>{escape(title)}</title>\n'
         f'<meta name="viewport" content="width=device-width, initial-scale=1">\n<link rel="icon" href="data:,">\n'
@@ -33,8 +33,11 @@ def page(title: str, body: str, *, head: str = "") -> str:
 
 
 def file_page(title: str, body: str) -> str:
-    """A document that is a single file, so it can be mailed and archived. Its policy forbids all network requests and
-    all scripts except ours, even if a name from the cluster should contain markup."""
+    """Return a self-contained HTML document, which can be mailed and archived.
+
+    Its content security policy forbids network requests and other scripts, in case a name from the cluster contains
+    markup.
+    """
     policy = f"default-src 'none'; style-src {_hash(style())}; script-src {_hash(script())}; img-src data:"
     head = f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<style>{style()}</style>'
     return page(title, f"{body}\n<script>{script()}</script>", head=head)

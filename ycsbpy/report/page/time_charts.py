@@ -22,16 +22,16 @@ __all__ = ["IMPORTANT", "time_figure"]
 
 _RANKS = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MOST_VALUES = 100_000
-"""The most values in a figure. With more, several windows become one, so that a page stays below 1 MB."""
+"""The maximum number of values in a chart. Beyond it, windows are merged, so that a page stays below 1 MB."""
 IMPORTANT = {"store", "lost", "back", "replicas", "fault", "ddl"}
-"""The kinds of events that are labelled, because they explain most of what a reader sees."""
+"""The kinds of cluster events that get a label in charts, because they explain most visible changes."""
 _MOST_DOTS = 12
 _ENOUGH_FOR_P999 = 1000
-"""With fewer operations in a window, its p99.9 is only the slowest one."""
+"""The minimum operations per window for charting the p99.9. With fewer, it is just the maximum."""
 
 
 def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()) -> str:
-    """The charts of a phase with the events of its cluster; empty if it has no windows."""
+    """Chart a phase's throughput and latency over time, with cluster events; empty if it has no windows."""
     if not summary.windows:
         return ""
     kinds = sorted(summary.by_kind)
@@ -53,7 +53,7 @@ def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()
 
 
 def _join_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
-    """Join this number of windows into one."""
+    """Merge every ``size`` consecutive windows into one."""
     for begin in range(0, len(windows), size):
         yield reduce(Window.until, windows[begin : begin + size])
 
@@ -95,12 +95,12 @@ def _latency(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:
 
 
 def _percentiles(counts: Iterable[tuple[float, CoarseCounts | None]], rank: float) -> list[tuple[float, float | None]]:
-    """A percentile over time in microseconds, with gaps where no operation succeeded."""
+    """Return a percentile over time in microseconds, with gaps where no operation succeeded."""
     return [(at, each.value_at_percentile(rank) / 1e3 if each and each.total else None) for at, each in counts]
 
 
 def _errors(windows: Sequence[Window]) -> Panel:
-    """The rate of operations without success; no lines if there are none."""
+    """Return the panel of unsuccessful operations per second. It has no lines if all operations succeeded."""
     names = sorted({name for window in windows for name in window.series if not is_successful(name)})
     lines = []
     for colour, name in enumerate(names, 1):
@@ -111,7 +111,7 @@ def _errors(windows: Sequence[Window]) -> Panel:
 
 
 def _stores(windows: Sequence[Window]) -> Panel:
-    """The service time of each store for the Regions that it leads."""
+    """Return the panel with each store's p99 service time for the Regions that it leads."""
     lines = []
     for colour, store in enumerate(sorted({store for window in windows for store in window.stores})):
         counts = [(_middle(window), part.service if (part := window.stores.get(store)) else None) for window in windows]
@@ -120,8 +120,8 @@ def _stores(windows: Sequence[Window]) -> Panel:
 
 
 def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
-    """The Regions, the CPU and the syncs of each store, in the colours that the leader stores have above."""
-    if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # it is about another step
+    """Return panels of each store's Region counts, CPU use and Raft log sync time. Each store keeps its colour."""
+    if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # from another search step
         return []
     stores = summary.diagnosis.stores
     order = [*sorted({store for window in windows for store in window.stores}), *(store.id for store in stores)]

@@ -1,4 +1,4 @@
-"""The diagnosis on a page: findings, a bar for each operation, waits, the map of keys, and the stores' settings."""
+"""Renders the diagnosis as HTML: bottlenecks, latency breakdowns, session waits, key heat map and store settings."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 __all__ = ["key_map_section", "sessions_section", "store_settings", "why_section"]
 
 _LEAST_NAMED_SHARE = 0.01
-"""Smaller parts of a bar are named only while the mouse is over them."""
+"""Parts of a latency bar below this fraction appear only in a tooltip, not in the legend."""
 _SHADES, _ROW, _LABELS = 12, 9, 6
 
 
 def why_section(summary: Summary) -> str:
-    """The findings, and where the time went."""
+    """Render the section "Why", with the bottlenecks and the latency breakdown."""
     diagnosis = summary.diagnosis
     if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
         return ""
@@ -53,7 +53,7 @@ def why_section(summary: Summary) -> str:
 
 
 def sessions_section(summary: Summary) -> str:
-    """What our sessions were doing in the server, stacked over time."""
+    """Render a stacked chart of what the benchmark's server sessions were doing over time."""
     if (diagnosis := summary.diagnosis) is None:
         return ""
     counters = counters_of(diagnosis)
@@ -67,7 +67,7 @@ def sessions_section(summary: Summary) -> str:
     ]
     if not layers:
         return ""
-    is_of_this_phase = diagnosis.rate == summary.throughput  # a search explains another of its steps
+    is_of_this_phase = diagnosis.rate == summary.throughput  # a capacity search diagnoses a different step
     chart = figure(
         f"waits-{summary.phase}-{summary.started_wall_ns}",
         "What the clients' sessions did in the server over time",
@@ -106,7 +106,7 @@ def _bar(breakdown: Breakdown) -> str:
 
 
 def key_map_section(summary: Summary) -> str:
-    """Requests over key range and time. Neighbours of the same shade are one rectangle."""
+    """Render the heat map of requests by key range and time. Adjacent cells of one shade are merged."""
     keys = summary.diagnosis.keys if summary.diagnosis else None
     most = max((rate for column in keys.rates for rate in column), default=0.0) if keys else 0.0
     if keys is None or not most or keys.ends_s[-1] <= 0:
@@ -140,14 +140,14 @@ def key_map_section(summary: Summary) -> str:
 
 
 def _short(key: str) -> str:
-    """The beginning of a key, after the name of its table if that leaves no room."""
+    """Shorten a key for an axis label, by removing the table prefix and then truncating."""
     _, _, without_table = key.partition(":")
     name = without_table if len(key) > 14 and without_table else key
     return name if len(name) <= 14 else f"{name[:13]}…"
 
 
 def store_settings(summary: Summary) -> str:
-    """The stores' versions, cores, labels and settings, closed at first."""
+    """Render the stores' versions, cores, labels and settings as a collapsed table."""
     if summary.diagnosis is None or not summary.diagnosis.stores:
         return ""
     rows = [[escape(name), escape(text)] for name, text in overview(summary.diagnosis.stores).items()]
