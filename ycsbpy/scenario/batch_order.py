@@ -16,7 +16,8 @@ _GOLDEN_RATIO = 0.618
 
 
 class StripedOrder:
-    """A permutation of ``count`` batches, which ``shards`` load generators take in turn.
+    """A permutation of ``count`` batches that spreads a load over the key space. ``shards`` load generators take
+    batches in turn.
 
     With ``keeps_shards``, each batch stays with the load generator that has it in key order. Otherwise, each load
     generator gets whole stripes, so that a slow one leaves no gaps in the stripes of the others.

@@ -1,9 +1,9 @@
-"""Calls the functions of ``before_drop`` together with the drop of a scenario's tables.
+"""Runs a scenario's ``before_drop`` hooks and drops its tables, in an order that satisfies their dependencies.
 
-On an SQL server, the guard leaves the objects of the note to the drop (``script_guard.py``). For all others, such as
-those of an earlier release's load, no single order works. A function that returns a table's rows must go before that
-table, and a column's type after it. So the statements are sent first, and those that the server refuses because of a
-dependency wait for the tables. A statement whose object is missing is skipped.
+SQL objects that are recorded in the metadata are removed by the drop itself (``script_guard.py``). For other objects,
+such as those loaded by an earlier release, no fixed order works: a function that returns a table's rows must be dropped
+before the table, and a column's type after it. So the hooks run first, and statements that fail on a dependency are
+retried after the tables are dropped. A statement whose object is missing is skipped.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _MISSING_IN_REDIS = "Library not found"
 
 
 class _Blocked(NamedTuple):
-    """A statement that has to wait, with the server's reason."""
+    """A statement that failed because of dependent objects and will be retried, with the server's error message."""
 
     text: str
     values: tuple[object, ...]
@@ -50,10 +50,11 @@ class _Blocked(NamedTuple):
 
 
 class _DroppingDb(Db):
-    """Keeps the statements that are ``blocked``, and the reasons for those that were ``skipped``."""
+    """The ``db`` for ``before_drop`` hooks. Defers statements that fail on a dependency, and skips those whose object
+    is missing."""
 
     def __init__(self, table: object, calls: object) -> None:
-        """The native base class has taken the arguments already."""
+        """Initialize the Python attributes. The Cython base class has already stored the arguments."""
         self.blocked: list[_Blocked] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
@@ -65,7 +66,8 @@ class _DroppingDb(Db):
         return self._combined(self._send_command(words), 0)
 
     async def _send_script(self, text: str, values: tuple[object, ...]) -> Rows:
-        """Send each statement of a script by itself, after the settings before it, so that each can wait."""
+        """Send a script's statements one by one, so that each can be retried alone. Each is prefixed with the earlier
+        ``SET`` and ``USE`` statements."""
         statements = self.split_script((text, values)) if hasattr(self._calls, "sql") else None
         if statements is None:
             return await self._send_statement(text, values)
@@ -97,7 +99,8 @@ class _DroppingDb(Db):
         return None
 
     def _skip_if_missing(self, error: StatementError) -> None:
-        """Raise any other error, and each one in a transaction, which it has ended."""
+        """Ignore a missing-object error. Re-raise other errors, and any error inside a transaction, which the error has
+        aborted."""
         is_missing = error.result.error in _MISSING or _MISSING_IN_REDIS in error.result.detail
         if not is_missing or self._outer is not None:
             raise error
@@ -116,8 +119,8 @@ async def drop_with_steps(
     drop_tables: Callable[[], Awaitable[None]],
     say: Callable[[str], None],
 ) -> None:
-    """Call the functions of ``before_drop``, and ``drop_tables``. Raises ``RunError`` for a mistake of the scenario,
-    and ``ClusterError`` if the database fails."""
+    """Run the ``before_drop`` hooks and drop the tables. Raises ``RunError`` for a script error, and ``ClusterError``
+    if the database fails."""
     steps = scenario._drop_steps  # noqa: SLF001  hidden from users
     if not steps:
         await drop_tables()
@@ -131,7 +134,7 @@ async def drop_with_steps(
             await call_step(db, step, scenario, config)
 
         async def repeat_blocked() -> bool:
-            """Return whether one of the blocked statements has succeeded."""
+            """Retry the statements that a dependency blocked, and return whether any succeeded."""
             blocked, db.blocked = db.blocked, []
             again = replace(step, function=partial(_send_blocked, blocked), arguments=())
             told = len(db.skipped)
@@ -152,7 +155,10 @@ async def drop_with_steps(
 async def _drop_in_turns(
     drop_tables: Callable[[], Awaitable[None]], repeat_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Tables and other objects can depend on each other in a chain: a view on a function on a table on a type."""
+    """Alternate between dropping the tables and retrying blocked statements, as long as that makes progress.
+
+    Dependencies can form a chain: a view on a function on a table on a type.
+    """
     while True:
         try:
             await drop_tables()

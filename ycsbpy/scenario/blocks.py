@@ -1,8 +1,8 @@
-"""Loads the tables of a scenario's schema in blocks of ``batch.size`` records. Each block is one operation.
+"""Loads a scenario's tables in batches of ``batch.size`` records. Each batch is one operation.
 
-On an SQL server a block is also one transaction, which merges its inserts and adds itself to the log of the load. So
-``--resume`` writes no record twice, whatever keys the tables have. After conflicts, a block takes several transactions.
-When the runner retries a block, the log also decides whether a commit without a response has happened.
+On an SQL server a batch is also one transaction, which merges its inserts and records itself in the batch log. So
+``--resume`` writes no record twice, whatever keys the tables have. After conflicts, a batch is split into several
+transactions. When the runner retries a batch, the log also shows whether an unacknowledged commit took effect.
 """
 # ruff: noqa: SLF001  these parts of Db are hidden from users
 
@@ -36,20 +36,23 @@ _MOST_RECORDS = 1000
 _FEWEST_BLOCKS = 256
 _SHRINK_AFTER_CONFLICT = 8
 _GROW_AFTER_TRANSACTIONS = 100
-"""After so many transactions without a conflict, their size doubles again."""
+"""After this many transactions without a conflict, the transaction size doubles again."""
 _MAX_HALVINGS = 4
 """Each retry of a batch halves the size of its transactions, in case they take longer than the timeout."""
 
 
 def block_size(recordcount: int) -> int:
-    """The default number of records in a block. A load of few records gets small blocks, because its records may be
-    large, such as whole warehouses, and all clients need work."""
+    """Return the default number of records per batch.
+
+    A load of few records gets small batches, because each record may be large, such as a whole warehouse, and all
+    clients need work.
+    """
     return max(1, min(_MOST_RECORDS, recordcount // _FEWEST_BLOCKS))
 
 
 @runtime_checkable
 class _MergingSession(Protocol):
-    """A session that merges inserts without a transaction, as that of MongoDB does."""
+    """A session that can combine inserts into bulk writes without a transaction, such as MongoDB's."""
 
     def merge_inserts(self) -> None: ...
 
@@ -57,7 +60,7 @@ class _MergingSession(Protocol):
 
 
 def _with_merged_inserts(load_block: Function) -> Function:
-    """Let a session that can do so merge the inserts of the block."""
+    """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
         if not isinstance(session := db._calls, _MergingSession):
@@ -72,35 +75,39 @@ def _with_merged_inserts(load_block: Function) -> Function:
 
 @dataclass(slots=True)
 class _Attempts:
-    """What is known about a block that has not succeeded yet."""
+    """The retry state of a batch that has not succeeded yet."""
 
     last_start: int
-    """The first record of the block's latest transaction."""
+    """The first record of the batch's latest transaction."""
     count: int = 0
 
 
 @dataclass(slots=True)
 class Blocks:
-    """The blocks of a load step. An operation has the number of its block's first record."""
+    """Loads the records of one load step in batches. Each batch is an operation, numbered by its first record."""
 
     records: range
     size: int
     seed: int
     offset: int
-    """What the log adds to the numbers of this step."""
+    """The offset from this step's record numbers to the numbers in the batch log."""
     log: LoadLog | None
     before_block: Callable[[], Awaitable[None]]
     _unfinished: dict[int, _Attempts] = field(default_factory=dict)
     _since_conflict: int = 0
     most_in_transaction: int = field(init=False)
-    """How many records a transaction may have. Each conflict lowers this for all clients, because records that change
-    the same rows deadlock only if a transaction has several of them."""
+    """The current limit on records per transaction.
+
+    Each conflict lowers it for all clients, because records that change the same rows can deadlock only if a
+    transaction has several of them.
+    """
 
     def __post_init__(self) -> None:
         self.most_in_transaction = self.size
 
     def performer(self, step: Step, function: Function, table: Table) -> Performer:
-        """Return what loads one block in each operation. ``function`` is that of the load step, with its parameters."""
+        """Return an executor that loads one batch per operation. ``function`` is the load step with its parameters
+        bound."""
         source = DrawSource(self.seed, Phase.LOAD)
 
         async def load_record(db: Db, number: int) -> None:
@@ -145,7 +152,7 @@ class Blocks:
     async def _attempt_transaction(
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
     ) -> int:
-        """Load the first of these records in the transaction of ``db``, and return how many it has loaded."""
+        """Load as many of ``records`` as fit in the current transaction, and return their number."""
         self._since_conflict += 1
         if next(earlier_attempts):
             self._since_conflict = 0
@@ -165,7 +172,7 @@ class Blocks:
         return count
 
     async def _finish(self, transaction: Any, records: range) -> None:
-        """Send the inserts that wait, and complete the entry in the log."""
+        """Flush the buffered inserts, and complete the transaction's entry in the batch log."""
         await transaction.send_rest()
         if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
@@ -193,7 +200,7 @@ class Blocks:
         return log
 
     def _missing_parts(self, block: range, log: LoadLog | None) -> list[range]:
-        """The parts of a block that are not in the log."""
+        """Return the record ranges of a batch that the batch log does not list as committed."""
         if log is None:
             return [block]
         return [_moved(run, -self.offset) for run in log.missing(_moved(block, self.offset))]

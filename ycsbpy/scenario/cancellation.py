@@ -1,4 +1,4 @@
-"""Tells a cancellation by ycsbpy from the ``CancelledError`` of a task or future that the user's code has cancelled."""
+"""Distinguishes a cancellation by ycsbpy from the ``CancelledError`` of a task or future that user code cancelled."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ __all__ = ["failing_if_cancelled_inside"]
 
 
 class CancelledError(Exception):
-    """Stands for asyncio's class of this name, which would end the caller's task because it is no ``Exception``."""
+    """Raised in place of ``asyncio.CancelledError``, which is not an ``Exception`` and would end the caller's task."""
 
 
 def failing_if_cancelled_inside(function: Function) -> Function:

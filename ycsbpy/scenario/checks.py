@@ -1,4 +1,4 @@
-"""Runs the checks that a scenario has for its data."""
+"""Runs a scenario's data consistency checks."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ _FIRST_PAUSE_S = 10.0
 
 
 async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say: Callable[[str], None]) -> str:
-    """Run all checks, and return one line about them.
+    """Run all of a scenario's consistency checks, and return a one-line summary.
 
-    Raises ``DataIntegrityError`` if one does not hold, ``ClusterError`` if the data cannot be read, and ``RunError`` if
-    a check raises another exception. An empty table proves nothing, so it fails too.
+    Raises ``DataIntegrityError`` if a check fails, ``ClusterError`` if the data cannot be read, and ``RunError`` if a
+    check raises another exception. An empty table proves nothing, so it fails too.
     """
     passed: list[str] = []
     errors: list[YcsbpyError] = []
@@ -73,8 +73,10 @@ class _EmptyTableError(Exception):
 
 
 async def _call_unless_empty(db: Db, check: Function) -> object:
-    """Call a check, but raise ``_EmptyTableError`` if it is about keys and the table has none. A database with sessions
-    has other data too, so there only the calls of the check show whether it is about keys."""
+    """Run a consistency check, but raise ``_EmptyTableError`` if it uses the key-value API on an empty table.
+
+    If the database also has SQL or commands, the check must run first to show which API it uses.
+    """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _require_keys(db)
         return await call_with(db, check)

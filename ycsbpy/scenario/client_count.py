@@ -1,4 +1,4 @@
-"""Tells the functions of a scenario how many clients the current phase has."""
+"""Provides the current phase's client count to a scenario's functions."""
 
 from __future__ import annotations
 
@@ -16,8 +16,11 @@ ALL_CLIENTS = ContextVar("all_clients", default=0)
 
 @contextmanager
 def counting_clients(count: int) -> Iterator[None]:
-    """Let ``with_parameters`` give this ``threadcount`` while the block runs. A phase can have more clients than the
-    property says, such as a step of a search, and each ``db.client`` must be below that number."""
+    """Override the ``threadcount`` that scenario functions receive, within the ``with`` block.
+
+    A phase, such as a step of a capacity search, can have more clients than configured, and ``db.client`` must stay
+    below ``threadcount``.
+    """
     token = ALL_CLIENTS.set(count)
     try:
         yield

@@ -1,4 +1,5 @@
-"""The configuration of a command that names a scenario. It carries the scenario, also to workers."""
+"""Builds the configuration for a command that runs a scenario. The configuration includes the scenario, so workers
+receive both."""
 
 from __future__ import annotations
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["ScenarioConfig", "configured", "settings_as_today"]
 
 _SCENARIO_ORIGIN = "the scenario"
-"""The origin of the values that a scenario sets."""
+"""The origin label of settings whose value comes from the scenario."""
 _REFUSED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
@@ -40,7 +41,7 @@ _REFUSED_PROPERTIES = {
 }
 _USED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
          "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size"}  # fmt: skip
-"""The properties of records and operations that are not only for the core workload."""
+"""The record and operation properties that apply to scenarios as well as to the core workload."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -56,7 +57,7 @@ class ScenarioConfig(LoadConfig):
         return scenario_in(self.source) if isinstance(self.source, Script) else self.source
 
     def _item_functions(self) -> list[Step]:
-        """The ``for_each`` functions of ``after_load``, including those that return no item."""
+        """Return the ``for_each`` functions of all ``after_load`` hooks, including those that yield no item."""
         return [step._for_each for step in self._declared._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapted(self, scenario: Scenario) -> Scenario:
@@ -72,7 +73,7 @@ class ScenarioConfig(LoadConfig):
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
-        """The table properties that are not direct arguments of a load step."""
+        """Return the parameters that affect the loaded tables but are not direct arguments of a load step."""
         of_records = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in of_records]
 
@@ -114,7 +115,7 @@ class ScenarioConfig(LoadConfig):
         return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_blocks(command)  # noqa: SLF001  of the same class
 
     def _unused_parameter_warnings(self) -> list[str]:
-        """Name the parameters that the user has set, although neither this run nor a check uses them."""
+        """Return a warning for each parameter that the user set but that neither this run nor a check uses."""
         scenario = self.scenario
         of_checks = scenario._inputs_of(scenario.checks.values())  # noqa: SLF001  ours
         return [
@@ -146,14 +147,17 @@ class ScenarioConfig(LoadConfig):
 
 
 def _plain_steps(scenario: Scenario) -> list[Step]:
-    """The functions that count the records of load steps, and the one that names the tables."""
+    """Return the scenario's ``count=`` and ``tables=`` functions."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
     return [function for function in functions if isinstance(function, Step)]
 
 
 def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any) -> Config:
-    """Like ``load_config``, but one of the files may be a scenario: its object, its Python file, or the name of a
-    shipped model. A file of properties cannot name one, because reading it must run no code."""
+    """Load a configuration from property files and at most one scenario.
+
+    The scenario is an object, a Python file, or the name of a built-in scenario. A property file cannot name a
+    scenario, because reading one must not run code. Other arguments go to ``load_config``.
+    """
     others = [file for file in files if isinstance(file, str) and not is_script(file)]
     named = [file for file in files if file not in others]
     if not named:
@@ -182,8 +186,11 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
 
 
 def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
-    """The properties of a stored result. If a shipped model sends the same work today, they get its checksum. Each
-    parameter and weight that the model has gained since gets the value that describes the earlier run."""
+    """Update a stored result's settings so that they are comparable with this version's.
+
+    If a built-in scenario still does the same work, the settings get its current checksum. Parameters and weights that
+    were added since get the values that match the earlier run.
+    """
     if (model := model_with_checksum(settings.get(CHECKSUM, ""))) is None:
         return dict(settings)
     checksum = IDENTITIES[model].checksum
@@ -222,7 +229,8 @@ def _with_sysbench_names(entry: Property) -> Property:
 
 
 def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]) -> Config:
-    """Add the scenario's properties. They override only the user's own file."""
+    """Apply the scenario's default properties. They rank above the per-user configuration file, but below other files
+    and flags."""
     values = dict(scenario.properties)
     if scenario.has_transactions:
         values.setdefault("tikv.type", "txn")

@@ -1,6 +1,6 @@
-"""``Db``: the calls that the functions of a scenario make. It remembers what became of them.
+"""The ``Db`` object, through which a scenario's functions call the database. It tracks the outcome of each call.
 
-The calls on keys, ``sql``, the counting and the loop of a transaction are native (``ext/bindings/db.pxi``).
+Key-value calls, ``sql``, the counters and the transaction retry loop are in Cython (``ext/bindings/db.pxi``).
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ __all__ = [
 Answer = TypeVar("Answer")
 
 CLIENT_NUMBER = ContextVar("client_number", default=0)
-"""Each client is a task, and the tasks that an operation starts inherit its number."""
+"""The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
 _PAGE = 1024
 _MOST_EVENTS = 100
 _LONGEST_EVENT = 60
@@ -47,7 +47,7 @@ _LARGEST_AMOUNT = 10**12
 
 
 class MissingAwaitError(UsageError):
-    """A function has ended before one of its calls. ``line`` is the file and the line of the call, if known."""
+    """A scenario's function returned without awaiting a call. ``line`` is the call's file and line number, if known."""
 
     def __init__(self, text: str, line: tuple[str, int] | None = None, *, is_of_db: bool = False) -> None:
         super().__init__(text)
@@ -57,9 +57,10 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A table, and the rules for its transactions. They are repeated ``retries`` times, for ``seconds`` at most.
+    """A scenario's handle to its table, with the transaction settings.
 
-    If it ``has_sessions``, the ``access`` is a ``drivers.sessions.Sessions``. Otherwise it is an ``Access``.
+    A transaction is retried up to ``retries`` times, for at most ``seconds``. ``access`` is a
+    ``drivers.sessions.Sessions`` if ``has_sessions`` is true, and otherwise an ``Access``.
     """
 
     access: Any
@@ -72,10 +73,11 @@ class Table:
     database: str = ""
     is_rehearsal: bool = False
     expected: frozenset[str] = frozenset()
-    """The names of the outcomes that are no failures of this step."""
+    """The names of the errors that do not count as failures of this step."""
 
     def mode(self, asked: bool | str) -> dict[str, object]:
-        """The arguments of ``begin`` for a transaction: ``True``, a kind of TiKV, or an isolation level."""
+        """Return the keyword arguments for beginning a transaction. ``asked`` is ``True``, ``"optimistic"``,
+        ``"pessimistic"`` or an isolation level."""
         pessimistic = self.pessimistic if asked is True else asked == "pessimistic"
         if self.has_sessions:
             isolation = "" if asked is True else asked
@@ -106,7 +108,7 @@ class Db(DbCalls):
     __slots__ = ()
     _table: Table
     _failure: AccessError | None
-    """The first failure of a call. An expected refusal is here only if it has ended the transaction."""
+    """The first error of a database call. An expected error is stored only if it aborted the transaction."""
 
     @property
     def client(self) -> int:
@@ -144,7 +146,8 @@ class Db(DbCalls):
         reverse: bool = False,
         keys_only: bool = False,
     ) -> AsyncIterator[Pair]:
-        """Like ``scan``, for ``async for``. It reads 1,024 pairs at a time, so the range can have any size."""
+        """Iterate over a key range with ``async for``. The arguments are those of ``scan``, and the range can have any
+        size, because 1,024 pairs are read at a time."""
         while True:
             page = await self.scan(start, end, prefix=prefix, limit=_PAGE, reverse=reverse, keys_only=keys_only)
             for pair in page:
@@ -178,7 +181,7 @@ class Db(DbCalls):
         transaction's ``db``, and is retried after a conflict. Use this for an operation that has several transactions.
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
-        if hasattr(self._calls, "end_record"):  # a block of a load is one transaction anyway
+        if hasattr(self._calls, "end_record"):  # a load's batch is already one transaction
             return self._combined(_without_rollback(work(self, *arguments)), 0)
         if self._outer is not None:
             raise UsageError("transactions cannot be nested")
@@ -210,7 +213,7 @@ class Db(DbCalls):
     # -- called by the native part
 
     def _note_place(self, places: set[str], count: int) -> bool:
-        """Add the line that makes a call on keys, and return whether the next call of this kind needs that too."""
+        """Record the source location of a key-value call. Return whether to record the next call of this kind too."""
         note_place(places)
         return count < PLACED_CALLS
 
@@ -237,7 +240,7 @@ class Db(DbCalls):
         check_calls(self)
 
     async def _prepare_repetition(self, error: BaseException, conflicts: int, seconds: float) -> None:
-        """Roll this transaction back after an exception. Then pause, or raise if it is not repeated."""
+        """Roll back after an exception, then back off before a retry. Raises the error if there will be no retry."""
         if self._table.has_sessions and hasattr(self._calls, "checked_rollback") and _asks_for_rollback(self, error):
             await _roll_back_all(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
@@ -258,7 +261,7 @@ class Db(DbCalls):
             raise failure from None
 
     async def _retry_statement(self, error: AccessError, text: str, values: tuple[object, ...]) -> object:
-        """Send a statement again after a conflict. It was a transaction of its own, so it has changed nothing."""
+        """Retry an autocommit statement after a conflict. This is safe, because the failed attempt changed nothing."""
         assert self._tally is not None
         began_s, conflicts = time.monotonic(), 0
         while True:
@@ -273,7 +276,8 @@ class Db(DbCalls):
 
 
 async def _back_off(table: Table, error: AccessError, conflicts: int, seconds: float) -> bool:
-    """Wait before a retry, or return false if there is none. ``conflicts`` and ``seconds`` are those so far."""
+    """Sleep before a retry and return True, or return False if no retry is allowed. ``conflicts`` and ``seconds`` are
+    totals so far."""
     if not error.is_conflict or conflicts == table.retries or seconds > table.seconds:
         return False
     max_ms = MAX_BACKOFFS_MS[min(conflicts, len(MAX_BACKOFFS_MS) - 1)]
@@ -285,7 +289,7 @@ async def _back_off(table: Table, error: AccessError, conflicts: int, seconds: f
 
 
 def check_calls(db: Db) -> None:
-    """After a function has returned, raise what it has overlooked: a call that failed, or one that has not ended."""
+    """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
     if db._failure is not None:
         raise _unexpected_failure(db) or ended_by(db._failure)
     if db._open:
@@ -297,20 +301,20 @@ def check_calls(db: Db) -> None:
 
 
 def ends_as_expected(db: Db, error: BaseException) -> bool:
-    """Whether a function that has raised this exception is successful."""
+    """Whether an exception is an expected outcome, so that the operation still counts as successful."""
     if _unexpected_failure(db) or (db._outer or db)._forgotten is not None:
         return False
     return all(_is_expected(db, leaf) for leaf in leaves_of(error))
 
 
 def _asks_for_rollback(db: Db, error: BaseException) -> bool:
-    """Whether an exception is no failure, provided that its transaction is rolled back."""
+    """Whether an exception is a deliberate ``Rollback`` or an expected error."""
     return all(isinstance(leaf, Rollback) or _is_expected(db, leaf) for leaf in leaves_of(error))
 
 
 async def _roll_back_all(db: Db, error: BaseException) -> None:
-    """Raise ``UsageError`` if some changes of an SQL transaction stay. That fails the operation even if it is
-    caught."""
+    """Roll back an SQL transaction, and raise ``UsageError`` if some changes remain. The operation fails even if it
+    catches that error."""
     if reason := await db._calls.checked_rollback():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
         (db._outer or db)._forgotten = failure
@@ -326,7 +330,7 @@ def _unexpected_failure(db: Db) -> AccessError | None:
 
 
 def _count_expected(db: Db, error: BaseException) -> None:
-    """Count an expected outcome. A refusal counts once, although it also ends the calls around it."""
+    """Count an expected error or rollback. An error counts once, even as it propagates through enclosing calls."""
     if isinstance(error, AccessError):
         if error.is_counted:
             return
@@ -341,7 +345,7 @@ def _count_expected(db: Db, error: BaseException) -> None:
 
 
 async def _without_rollback(work: Awaitable[Answer]) -> Answer:
-    """Await the function of a ``db.transaction`` that is no transaction of its own."""
+    """Run the body of a ``db.transaction`` that has no separate transaction. ``Rollback`` becomes a ``UsageError``."""
     try:
         return await work
     except Rollback:
@@ -349,8 +353,10 @@ async def _without_rollback(work: Awaitable[Answer]) -> Answer:
 
 
 def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
-    """The result of an operation if one of its calls has failed, or if its transaction has failed with ``error``. It
-    is ``UNKNOWN`` if a part may be written."""
+    """Return an operation's failure result if a database call or its transaction (``error``) failed, or else ``None``.
+
+    The outcome is ``UNKNOWN`` if some writes may have been applied.
+    """
     failure = error or db._failure
     if failure is None:
         return None
@@ -359,7 +365,7 @@ def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
 
 
 def is_mistake(db: Db, error: AccessError | None = None) -> bool:
-    """Whether that failure is a statement or command that the user must correct."""
+    """Whether the operation failed on an invalid statement or command, which the user must fix."""
     return bool(getattr(error or db._failure, "is_mistake", False))
 
 
@@ -375,7 +381,7 @@ async def _as_list(pairs: AsyncIterator[Pair]) -> list[Pair]:
 
 
 def _range(start: bytes, end: bytes, prefix: bytes) -> tuple[bytes, bytes]:
-    """The part of a range whose keys begin with a prefix. An empty end is that of the table."""
+    """Narrow a key range to the keys that start with ``prefix``. An empty end means the end of the table."""
     if not (isinstance(start, bytes) and isinstance(end, bytes) and isinstance(prefix, bytes)):
         raise TypeError("start, end and prefix of a scan must be bytes; for a number of keys, write limit=N")
     if stem := prefix.rstrip(b"\xff"):

@@ -1,4 +1,5 @@
-"""``Scenario``: what a user declares. Mistakes in a declaration raise ``UsageError`` at once."""
+"""The ``Scenario`` class, with which users declare a custom workload. An invalid declaration raises ``UsageError``
+immediately."""
 
 from __future__ import annotations
 
@@ -41,9 +42,9 @@ Mode = (
 )
 
 MOST_RECORDS = 2**56
-"""In one load step."""
+"""The maximum number of records in one load step."""
 RETRIES = 100
-"""How often a transaction is repeated, unless ``txn.retries`` says otherwise."""
+"""The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
 _KINDS = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
@@ -53,7 +54,8 @@ _SEED_STRIDE = 0x9E37_79B9_7F4A_7C15
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """An operation, a load step or a check. ``arguments`` are those of its function after ``db`` and ``draw``."""
+    """A function that a scenario declares, such as an operation, a load step or a check. ``arguments`` excludes ``db``
+    and ``draw``."""
 
     name: str
     function: Function
@@ -62,20 +64,21 @@ class Step:
     weight: float = 1
     expected: frozenset[str] = frozenset()
     count: int | Step | None = None
-    """The records of a load step, or the function that returns their number; ``None`` for ``recordcount``."""
+    """A load step's record count, or a function that returns it; ``None`` means ``recordcount``."""
     writes: bool = False
-    """Whether a function of ``before_run`` may write."""
+    """Whether a ``before_run`` hook may write to the database."""
     weight_function: Step | None = None
-    """Returns the weight for the parameters of a command. ``weight`` is then the one for their defaults."""
+    """A function that computes the weight from the scenario's parameters. ``weight`` then holds its result for their
+    defaults."""
     _transaction_function: Step | None = None
-    """Returns ``transaction`` for the parameters of a command."""
+    """A function that computes the transaction mode from the scenario's parameters."""
     _for_each: Step | None = None
     """Returns the items for which an ``after_load`` function is called."""
 
 
 @dataclass(frozen=True, slots=True)
 class Traits:
-    """The arguments of ``Scenario.traits``."""
+    """Optional hints that a scenario declares about itself. ``Scenario.traits`` documents the fields."""
 
     stateless: bool = False
     external: Sequence[str] = ()
@@ -94,7 +97,7 @@ async def _write_nothing(_db: object, _draw: object) -> None:
 
 
 _ONLY_SCHEMA = Step("no_load_step", _write_nothing, ())
-"""Stands in for the load step of a scenario whose tables begin empty, so that a load creates them."""
+"""A placeholder load step for a scenario without records, so that a load still creates its tables."""
 
 
 class Scenario:
@@ -163,7 +166,7 @@ class Scenario:
 
     @property
     def _loads_records(self) -> bool:
-        """Whether a load does more than to create empty tables."""
+        """Whether a load writes records, rather than only creating empty tables."""
         return bool(self._load_steps)
 
     @property
@@ -179,18 +182,19 @@ class Scenario:
         return next(iter(self.load_steps), None)
 
     def _seed_of(self, step: Step, seed: int) -> int:
-        """The seed of a step's draws. The records with one number in two load steps must not draw the same."""
+        """Return a step's random seed. Each load step gets a different one, so that equal record numbers yield
+        different values."""
         place = self.load_steps.index(step) if step in self.load_steps else 0
         return (seed + place * _SEED_STRIDE) % 2**64 if place else seed
 
     @property
     def _resets(self) -> list[Step]:
-        """The functions of ``before_run`` that write."""
+        """The ``before_run`` hooks that write to the database."""
         return [step for step in self.lookups.values() if step.writes]
 
     @property
     def steps(self) -> list[Step]:
-        """All functions that were declared."""
+        """All of the scenario's load steps, hooks, operations and checks."""
         named = (self.schema_steps, self.lookups, self._connect_steps, self.operations, self.checks, self._drop_steps)
         return [
             *self.load_steps,
@@ -259,7 +263,7 @@ class Scenario:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
     def _inputs_of(self, steps: Iterable[Step]) -> list[str]:
-        """The argument names of these steps, including the arguments of the derived values that the steps use."""
+        """Return the argument names of these steps, including the arguments of the derived values that they use."""
         names = [argument.name for step in steps for argument in step.arguments]
         if derived := [self._derived[name] for name in names if name in self._derived]:
             names += self._inputs_of(derived)
@@ -514,7 +518,7 @@ def _make_step(function: Function, first: tuple[str, ...], name: str, transactio
 
 
 def checked_mode(transaction: object, name: str) -> Mode:
-    """Raises ``UsageError`` for what cannot be the ``transaction`` of a step."""
+    """Return a step's ``transaction=`` value, or raise ``UsageError`` if it is invalid."""
     if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
         raise UsageError(
             f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
@@ -524,7 +528,7 @@ def checked_mode(transaction: object, name: str) -> Mode:
 
 
 def checked_weight(weight: object, name: str) -> float:
-    """Raises ``UsageError`` for what cannot be the weight of an operation."""
+    """Return an operation's weight as a float, or raise ``UsageError`` if it is invalid."""
     if not isinstance(weight, int | float) or not 0 <= weight < math.inf:
         raise UsageError(f"{name}: weight must be a number, 0 or more, not {weight!r:.40}")
     return float(weight)
@@ -542,7 +546,7 @@ def _make_count(count: Count | None, name: str) -> int | Step | None:
 
 
 def _plain_step(name: str, function: Callable[..., object]) -> Step:
-    """The step of a function that gets only parameters, and no ``db``."""
+    """Wrap a synchronous function that takes only scenario parameters, and no ``db``, as a ``Step``."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
     return Step(name, cast("Function", function), tuple(named))
@@ -555,7 +559,7 @@ def _optional_step(name: str, function: Callable[..., object] | None) -> Step | 
 
 
 def checked_tables(tables: object) -> tuple[str, ...]:
-    """The names of ``tables=``, each once. Raises ``UsageError`` if they are no list of names."""
+    """Return the ``tables=`` names without duplicates. Raises ``UsageError`` unless they are a list of names."""
     names = list(tables) if isinstance(tables, Iterable) and not isinstance(tables, str) else None
     if names is None or not all(isinstance(name, str) and name for name in names):
         raise UsageError(f'tables must be a list of names, such as ["account"], not {tables!r:.40}')
@@ -563,8 +567,8 @@ def checked_tables(tables: object) -> tuple[str, ...]:
 
 
 def _add_step(steps: dict[str, Step], step: Step) -> None:
-    """Add a step. In a file, a second step of the same name is a mistake. In a notebook it replaces the first, because
-    its cell was run again."""
+    """Register a step by name. A duplicate is an error in a file, but replaces the earlier step in a notebook, where
+    cells are rerun."""
     if step.name in steps and "__file__" in getattr(step.function, "__globals__", ()):
         raise UsageError(f"{step.name} is defined twice")
     steps[step.name] = step

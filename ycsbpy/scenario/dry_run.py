@@ -1,4 +1,4 @@
-"""Describes a scenario without a cluster: its parameters, its mix, and the calls of a few operations."""
+"""Formats the ``--dry-run`` output of a scenario: its parameters, its mix, and the calls of a few operations."""
 
 from __future__ import annotations
 
@@ -43,8 +43,10 @@ def dry_run_lines(
     calls: Collection[str],
     check_command: CommandCheck | None,
 ) -> Iterator[str]:
-    """The lines for ``load``, ``run`` or both. ``calls`` are the kinds of call that the database has. After the
-    last line, raises ``RunError`` if an operation has failed."""
+    """Yield the dry-run output for ``load``, ``run`` or both. ``calls`` names the APIs that the database supports.
+
+    Raises ``RunError`` after the last line if an operation failed.
+    """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
     yield from _head_lines(scenario, config, workload, calls)
     rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls, check_command), []
@@ -75,7 +77,8 @@ def dry_run_lines(
 def _rehearse_load(
     rehearsal: Rehearsal, config: LoadConfig, records: range, *, is_for_run: bool
 ) -> list[tuple[str, list[Rehearsed]]]:
-    """The first records of each load step, and ``after_load``; each with the part of the work that it stands for."""
+    """Simulate the first records of each load step, and the ``after_load`` hooks. Return ``(label, operations)``
+    pairs."""
     most = _MOST_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
@@ -94,14 +97,14 @@ def _rehearse_load(
 
 
 def _excuse_failure(operation: Rehearsed) -> Rehearsed:
-    """Take back a failure that may be due to records which the dry run has not loaded."""
+    """Clear an operation's failure if it may be due to records that the dry run did not load."""
     if may_need_answers(operation):
         return operation._replace(result=Result(Outcome.OK), needs_server=True)
     return operation
 
 
 def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, calls: Collection[str]) -> Iterator[str]:
-    """What the scenario declares."""
+    """Yield the header of the dry-run output: the scenario's tables, parameters, load steps and checks."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if tables := table_names(scenario, config):
         yield f"tables   {printable(', '.join(tables), 400)}"
@@ -124,8 +127,8 @@ def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, call
 
 
 def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
-    """The lines for operations, each with the part of the work that it stands for. After the last line, raises
-    ``RunError`` if one has failed."""
+    """Yield a heading and the database calls for each example operation. Raises ``RunError`` at the end if any
+    failed."""
     for operation, part in shown:
         number_text = "" if operation.number is None else f", number {operation.number}"
         yield f"\n{operation.name} ({part}){number_text}"
@@ -136,7 +139,8 @@ def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
 
 
 def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
-    """The first operations of a run, and the first one of each other name."""
+    """Yield the number and name of a run's first few operations, and of the first occurrence of every other
+    operation."""
     missing = set(workload.operation_names(Phase.RUN))
     for number in range(_MOST_SEARCHED_OPERATIONS if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
@@ -149,7 +153,7 @@ def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
 
 def _operation_lines(operation: Rehearsed) -> Iterator[str]:
     for call in operation.calls[:_SHOWN_CALLS]:
-        if call.name == "rollback" and operation.needs_server:  # only the dry run has ended it
+        if call.name == "rollback" and operation.needs_server:  # a real server might not have caused it
             continue
         options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
         for place, line in enumerate(_call_lines(call)):
@@ -166,7 +170,7 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
 
 
 def _call_lines(call: Call) -> list[str]:
-    """What a call has asked and got, with a line for each key."""
+    """Format a database call and its result, with one line per key."""
     match call.name, call.arguments:
         case "get", (key, *_):
             lines = [f"{_key_text(key)} -> {_bytes_text(call.answer)}"]
@@ -202,7 +206,7 @@ def _statement_lines(statement: str, parameters: Iterable[object]) -> list[str]:
 
 
 def _command_lines(arguments: Sequence[object]) -> list[str]:
-    """The lines for the arguments of ``db.command``: a document for MongoDB, or a pipeline or one command for Redis."""
+    """Format the arguments of ``db.command``: a MongoDB document, or a Redis command or pipeline."""
     match arguments:
         case [Mapping() as document, *_]:
             text = printable(repr(_shorten_parts(document)), 2000)
@@ -214,21 +218,21 @@ def _command_lines(arguments: Sequence[object]) -> list[str]:
 
 
 def _first_lines(lines: list[str]) -> list[str]:
-    """At most a few of the lines, and at least one."""
+    """Truncate a list of output lines to ``_SHOWN_KEYS`` plus an "and N more" line. Returns at least one line."""
     if len(lines) > _SHOWN_KEYS:
         return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"]
     return lines or [""]
 
 
 def _parameter_text(value: object) -> str:
-    """A value for a mark of a statement."""
+    """Format a statement's bind value, truncating long strings."""
     if isinstance(value, str | bytes) and len(value) > _VALUE_BYTES:
         return f"{value[:_VALUE_BYTES]!r}…"
     return repr(value) if isinstance(value, str | bytes) else str(value)
 
 
 def _shorten_parts(part: object) -> object:
-    """A document of MongoDB with only the beginnings of its long values, so that there is room for all fields."""
+    """Abbreviate the long values in a MongoDB document, so that all fields fit in the output."""
     if isinstance(part, Mapping):
         return {name: _shorten_parts(value) for name, value in part.items()}
     if isinstance(part, list):
@@ -239,12 +243,12 @@ def _shorten_parts(part: object) -> object:
 
 
 def _command_text(words: Iterable[object]) -> str:
-    """A command of Redis in one line."""
+    """Format a Redis command on one line."""
     return printable(" ".join(map(_word_text, words)), 2 * _TEXT_WIDTH)
 
 
 def _word_text(word: object) -> str:
-    """A word of a command of Redis."""
+    """Format one argument of a Redis command."""
     return (
         word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _parameter_text(word)
     )

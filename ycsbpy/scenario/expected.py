@@ -1,4 +1,4 @@
-"""The outcomes that are no failures of an operation: its own ``Rollback``, and the refusals that ``expect=`` names."""
+"""Outcomes that do not fail an operation: a deliberate ``Rollback``, and the server errors listed in ``expect=``."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ if TYPE_CHECKING:
 __all__ = ["NOTHING_TO_ROLL_BACK", "ROLLBACK", "Rollback", "checked_names", "expected_name", "leaves_of"]
 
 ROLLBACK = "rollback"
-"""The name under which results count ``Rollback``."""
+"""The name under which deliberate rollbacks are counted in results."""
 NOTHING_TO_ROLL_BACK = "Rollback works only in a transaction of an operation, not in a load step or with tikv.type=raw"
 
 _DUPLICATE_KEY = "duplicate_key"
 _DUPLICATE_KEYS = ("unique_violation", "dup_entry", "dup_entry_with_key_name", "dup_key", "dup_unique", "busykey")
-"""What PostgreSQL, MySQL and Redis call that error."""
+"""The names of the duplicate-key error in PostgreSQL, MySQL and Redis."""
 _NO_REFUSALS = frozenset(
     {
         *("timeout", "deadline_exceeded", "connection_lost", "bad_reply", "result_too_large", "undetermined_result"),
@@ -28,7 +28,8 @@ _NO_REFUSALS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""The errors of calls that no server has refused. A read with one of them has failed, and is not unknown."""
+"""Errors that ``expect=`` cannot list, because no server returned them. The outcome alone cannot identify them: such a
+read counts as failed, not unknown."""
 
 
 class Rollback(Exception):  # noqa: N818  it is no error
@@ -36,11 +37,11 @@ class Rollback(Exception):  # noqa: N818  it is no error
     result counts it as an expected ``rollback``."""
 
     _is_done = False
-    """Whether a transaction was rolled back for it."""
+    """Whether a transaction was actually rolled back in response to this exception."""
 
 
 def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
-    """Check the argument ``expect``. Raises ``UsageError``."""
+    """Validate the error names of ``expect=`` and return them as a set. Raises ``UsageError``."""
     if not isinstance(names, list | tuple | set | frozenset):
         raise UsageError(f'{operation}: expect must be a list of names, such as ["duplicate_key"], not {names!r:.40}')
     for name in names:
@@ -56,7 +57,7 @@ def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
 
 
 def expected_name(error: BaseException, expected: Collection[str]) -> str:
-    """The name in ``expected`` under which an exception is counted; empty if it is a failure."""
+    """Return the name in ``expected`` that matches an exception, or an empty string if the exception is unexpected."""
     if isinstance(error, Rollback):
         return ROLLBACK if error._is_done and ROLLBACK in expected else ""  # noqa: SLF001  hidden from users
     if not isinstance(error, AccessError) or error.result.outcome is not Outcome.FAILED:
@@ -70,7 +71,7 @@ def expected_name(error: BaseException, expected: Collection[str]) -> str:
 
 
 def leaves_of(error: BaseException) -> list[BaseException]:
-    """The exception itself, or those that a ``TaskGroup`` has collected in it."""
+    """Flatten nested exception groups into a list. A plain exception gives a list of one."""
     if isinstance(error, BaseExceptionGroup):
         return [leaf for inner in error.exceptions for leaf in leaves_of(inner)]
     return [error]

@@ -1,4 +1,4 @@
-"""Tells a user who has named the wrong database which ones can run a scenario with tables of its own."""
+"""Suggests suitable databases when the chosen database cannot run a scenario that defines tables."""
 
 from __future__ import annotations
 
@@ -26,8 +26,11 @@ _ANY = "it needs PostgreSQL, MySQL, Redis or MongoDB"
 
 
 def advise_databases(script: Script | None, config: Config) -> str:
-    """Name the databases that have the scenario's first statement or command, with a command line for one of them.
-    Only a script is tried, because it can be run a second time."""
+    """Return advice that names the databases which support the scenario's first statement or command, with an example
+    command line.
+
+    Only a scenario from a file is inspected, because that needs a second copy of it.
+    """
     if script is None:
         return _ANY
     scenario = script.run()

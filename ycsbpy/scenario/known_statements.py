@@ -1,7 +1,7 @@
-"""Finds the SQL statements of the built-in scenarios, so that connections can prepare them before the clock starts.
+"""Discovers a scenario's SQL statements, so that connections can prepare them before the measurement starts.
 
-The operations are called with a stand-in for ``db``, which records each statement and returns made-up rows. Only a
-scenario that declares itself stateless is called in this way, because other code may have side effects.
+The operations are called with a fake ``db``, which records each statement and returns made-up rows. This is done only
+for a scenario that declares itself stateless, because other code may have side effects.
 """
 
 from __future__ import annotations
@@ -26,23 +26,25 @@ if TYPE_CHECKING:
 __all__ = ["ONLY_COUNTING_ROWS", "find_statements"]
 
 ONLY_COUNTING_ROWS = (IDENTITIES["oltp"], IDENTITIES["tpcb"])
-"""Their operations read no value of a result, so the values are not converted to Python objects."""
+"""The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _CALLS_PER_STATEMENT = 40
-"""The search ends when this many calls for each known statement have found no new statement."""
+"""Statement discovery ends after this many calls per known statement without finding a new one."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
-"""Limits for the search: the calls without a new statement, and the statements found."""
+"""Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
 _COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),
     "SUM(ol_amount)": (Decimal("1.00"),),
     **{f"s_dist_{district:02}": ("text",) for district in range(1, 11)},
 }
-"""The columns of ``tpcc`` that decide a later statement or a parameter's type. All other columns have the value 1."""
+"""Fake values for the ``tpcc`` columns that determine a later statement or a parameter's type. All other columns get
+1."""
 
 
 async def find_statements(operations: Iterable[Function]) -> list[Example]:
-    """An example of each statement of these operations, for each combination of parameter types and list lengths."""
+    """Return an example of each SQL statement that the operations send, per combination of parameter types and list
+    lengths."""
     examples: dict[object, Example] = {}
     source = DrawSource(0, Phase.RUN)
     for operation in operations:
@@ -64,7 +66,7 @@ class _RecordingDb:
         self._draw = draw
         self.examples: dict[object, Example] = {}
         self.repeated_calls = 0
-        """The calls since the last new example."""
+        """The number of calls since the last new statement was found."""
 
     def count(self, _name: str) -> None:
         pass
@@ -83,7 +85,7 @@ class _RecordingDb:
         return rows
 
     def _make_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
-        """One row; or for a list of keys, one row for each key, which begins with that key."""
+        """Make up the result of a query: one row, or for a list of keys, one row per key that starts with that key."""
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
         row = tuple(self._draw.choice(_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
         if not isinstance(keys, list):
@@ -93,7 +95,8 @@ class _RecordingDb:
 
 
 def _variant_of(value: object) -> object:
-    """Values of different variants may need different prepared statements or type lookups."""
+    """Classify a bind value by type or list length. Different classes may need different prepared statements or type
+    lookups."""
     if isinstance(value, list):
         return len(value)
     if isinstance(value, float):

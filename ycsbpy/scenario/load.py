@@ -1,4 +1,5 @@
-"""The workload of a scenario's load. Each step is a kind of operation, and an operation is a record or a block."""
+"""The workload that loads a scenario's data. Each load step is an operation kind, and each operation writes a record or
+a batch."""
 
 from __future__ import annotations
 
@@ -40,20 +41,20 @@ _COMPACTION_TIMEOUT_S = 30.0
 
 @dataclass(slots=True)
 class _Task:
-    """What is left to write of one step."""
+    """The records that one load step still has to write, and its progress."""
 
     step: Step
     kind: int
     offset: int
-    """The number of the step's record 0 in the whole load."""
+    """The position of the step's first record in the numbering of the whole load."""
     records: range
     block: int
     operations: range
-    """Their numbers in the phase."""
+    """The step's operation numbers within the load phase."""
     loaded: int = 0
-    """The records that its successful operations have written."""
+    """The number of records that the step has written successfully."""
     order: StripedOrder | None = None
-    """The order of its blocks, unless they are sent in key order."""
+    """The order in which the step's batches are sent; ``None`` for key order."""
 
 
 class _RecordPerformer(Performer):
@@ -78,7 +79,8 @@ class _RecordPerformer(Performer):
 
 
 class ScenarioLoad(ScenarioWorkload):
-    """An operation has the number of its first record, as its step counts them."""
+    """The workload that runs a scenario's load steps. An operation's number is that of its first record within its
+    step."""
 
     _log: LoadLog | None = None
     _can_repeat: Callable[[object], bool] | None = None
@@ -96,7 +98,7 @@ class ScenarioLoad(ScenarioWorkload):
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else WHOLE
         self._in_flight: dict[tuple[int, int], int] = {}
-        """The numbers of the running operations, by their kinds and first records."""
+        """The phase-wide number of each running operation, keyed by its kind and first record."""
         self._record_performers: dict[int, _RecordPerformer] = {}
         self._next_operation = shard.index
         self._first_failed = math.inf
@@ -121,12 +123,12 @@ class ScenarioLoad(ScenarioWorkload):
 
     @property
     def kinds(self) -> list[int]:
-        """The kinds of operation of ``sizes``."""
+        """The operation kind of each load step, in the order of ``sizes``."""
         return list(self._by_kind)
 
     @property
     def has_written_all(self) -> bool:
-        """Whether all operations of this load generator have ended with success."""
+        """Whether all operations of this shard have succeeded."""
         return self._whole_turns() == self._shard.share(sum(len(task.operations) for task in self._tasks))
 
     def draw(self, phase: int, number: int) -> Operation:
@@ -150,7 +152,8 @@ class ScenarioLoad(ScenarioWorkload):
             self.order.note_end(task.kind, is_ok=not result.outcome)
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
-        """After an unknown outcome, a batch needs the batch log, and a single record must be idempotent."""
+        """Whether a failed load operation may be retried. After an unknown outcome, a batch needs the batch log, and a
+        single record must be idempotent."""
         if (performer := self._record_performers.get(operation.kind)) is None:
             return self._can_roll_back and (self._log is not None or result.outcome is Outcome.FAILED)
         if result.outcome is Outcome.UNKNOWN:
@@ -170,7 +173,7 @@ class ScenarioLoad(ScenarioWorkload):
                     await self._log.compact()
 
     def _count_new_records(self, task: _Task, first_record: int) -> int:
-        """The records of a block, without those that an earlier load has committed."""
+        """Count the records of a batch, excluding those that an earlier load committed."""
         end = min(first_record + task.block, task.records.stop)
         if self._log is None:
             return end - first_record
@@ -180,20 +183,21 @@ class ScenarioLoad(ScenarioWorkload):
         return self._whole_turns() * self.config.integer("batch.size")
 
     def loaded_until(self) -> int:
-        """The number in the whole load before which this load generator has written all of its records."""
+        """Return the load-wide record number below which this shard has written all its records."""
         return self.records.start + records_in(
             self.sizes, self._in_key_order(self._first_unfinished() - self._shard.index)
         )
 
     def _whole_turns(self) -> int:
-        """How many of its first operations in key order this load generator has ended with success."""
+        """Count this shard's operations that have succeeded without a gap, in key order."""
         return self._shard.share(self._in_key_order(self._first_unfinished()))
 
     def _first_unfinished(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _in_key_order(self, operations: int) -> int:
-        """Round the progress down to the start of a striped step, because only the batch log knows its gaps."""
+        """Round the progress down to the start of a step that loads out of key order, because only the batch log
+        records its gaps."""
         striped = (task.operations for task in self._tasks if task.order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 

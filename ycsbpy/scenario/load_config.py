@@ -1,4 +1,4 @@
-"""What the configuration of a scenario says about its load: the steps, their records, and which part is to write."""
+"""The load-related part of a scenario's configuration: its steps, record counts, batch sizes and the range to write."""
 
 from __future__ import annotations
 
@@ -20,17 +20,18 @@ if TYPE_CHECKING:
 __all__ = ["DEFAULT_BLOCKS", "FOUND_IN_TABLES", "LoadConfig"]
 
 DEFAULT_BLOCKS = "the size of the load"
-"""The origin of a ``batch.size`` that nobody has chosen."""
+"""The origin label of a ``batch.size`` that was chosen automatically."""
 FOUND_IN_TABLES = "the contents of the tables"
-"""The origin of the values that the trait ``find_size`` has returned."""
+"""The origin label of settings that the scenario's ``find_size`` function read from existing tables."""
 _CLIENTS_WITH_FULL_BATCHES = 16
-"""More clients get smaller batches than the scenario declares, down to a tenth. Otherwise the rows in flight would
-take gigabytes, and the batches would time out."""
+"""Above this many clients, batches shrink to as little as a tenth of their declared size. Otherwise the rows in flight
+would take gigabytes, and the batches would time out."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class LoadConfig(ConfigWithWorkload):
-    """The part of ``ScenarioConfig`` that its workloads and tables read. It imports no other code of scenarios."""
+    """The base class of ``ScenarioConfig``, with the load settings that workloads and tables need. Importing it loads
+    no other scenario code."""
 
     source: Script | Scenario
     is_of_load: bool = False
@@ -41,10 +42,11 @@ class LoadConfig(ConfigWithWorkload):
 
     @abstractmethod
     def adapted(self, scenario: Scenario) -> Scenario:
-        """A declared scenario with the steps that these parameters give it."""
+        """Return the scenario with its steps adjusted to this configuration's parameters."""
 
     def numbered_steps(self) -> list[NumberedStep]:
-        """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
+        """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function
+        fails."""
         from ycsbpy.scenario.load_steps import numbered_steps
 
         return numbered_steps(self.scenario, self)
@@ -59,7 +61,7 @@ class LoadConfig(ConfigWithWorkload):
 
     @property
     def has_order(self) -> bool:
-        """Whether a part of the load has to wait for another."""
+        """Whether the load has stages that must run in sequence: several steps, or an ``after_load`` hook."""
         return len(self.scenario.load_steps) > 1 or self.has_after_load
 
     def has_chosen_blocks(self) -> bool:
@@ -67,7 +69,7 @@ class LoadConfig(ConfigWithWorkload):
         return self.origin("batch.size") != DEFAULT_BLOCKS and not set_by_resume(self, "batch.size")
 
     def default_batch_size(self) -> int:
-        """The records per batch of the step with the largest batches, unless the user sets ``batch.size``."""
+        """Return the default ``batch.size``, which is the largest batch size among the load steps."""
         largest = max(map(self._full_batch_size, self.numbered_steps()))
         if not self._declared_batch_sizes():
             return largest
@@ -75,8 +77,11 @@ class LoadConfig(ConfigWithWorkload):
         return max(1, largest * _CLIENTS_WITH_FULL_BATCHES // clients)
 
     def batch_size_of(self, numbered: NumberedStep) -> int:
-        """The records per batch of a step. Unless the user has set ``batch.size``, that is the size of the largest
-        batches, and the other steps keep their proportions."""
+        """Return a load step's batch size.
+
+        An explicit ``batch.size`` applies to every step. The default applies to the step with the largest batches, and
+        the others are scaled in proportion.
+        """
         size = self.integer("batch.size")
         if self.has_chosen_blocks():
             return size
@@ -89,7 +94,8 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(numbered.step.name) or block_size(len(numbered.numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """All releases must divide a load into the same parts, so a divided load ignores the trait."""
+        """Return the scenario's declared batch sizes. A partial load ignores them, because all releases must split a
+        load identically."""
         return {} if self.dividing_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
@@ -118,7 +124,10 @@ class LoadConfig(ConfigWithWorkload):
         return steps[-1].numbers.stop + int(self.has_after_load)
 
     def check_load(self) -> None:
-        """Raise ``UsageError`` for a part of a load that has an order. Only workers can wait for each other."""
+        """Raise ``UsageError`` if the load is empty, or if the user split a load whose steps must run in sequence.
+
+        Only workers can wait for each other between steps.
+        """
         if self.integer("recordcount") and not self._end_of_load():
             raise UsageError("each load step has the count 0, so there is nothing to load")
         if self.has_order and (name := self.dividing_property()):
@@ -127,7 +136,8 @@ class LoadConfig(ConfigWithWorkload):
             raise self.error(name, f"{reason}; {advice}")
 
     def dividing_property(self) -> str:
-        """The property with which the user has made this load a part of a larger one; empty if there is none."""
+        """Return the property that makes this a partial load (``shard``, ``insertstart`` or ``insertcount``), or an
+        empty string."""
         if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
             return "shard"
         names = ("insertstart", "insertcount")

@@ -1,7 +1,7 @@
-"""Numbers the records of all steps of a load in one row, so that one number says how far the load has come.
+"""Numbers the records of all load steps consecutively, so that a single number describes a load's progress.
 
-Each step's records follow those of the step before it. The functions of ``after_load`` together take one last number,
-so a load is unfinished until they have ended. A step itself sees numbers that begin at 0.
+Each step's records follow those of the previous step. The ``after_load`` hooks together take one final number, so a
+load is unfinished until they have run. Within a step, ``draw.number`` starts at 0.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ class NumberedStep(NamedTuple):
     numbers: range
 
     def own_numbers(self, wanted: range) -> range:
-        """Those of the ``wanted`` numbers of the load that are this step's, as ``draw.number`` has them."""
+        """Return the part of a load-wide record range that belongs to this step, as step-relative numbers."""
         first = self.numbers.start
         return range(len(self.numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 
 
 def numbered_steps(scenario: Scenario, config: Config) -> list[NumberedStep]:
-    """The load steps in their order. Raises ``UsageError`` if the function of a ``count`` fails."""
+    """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function fails."""
     steps, first = [], 0
     for step in scenario.load_steps:
         end = first + _count_records(step, scenario, config)

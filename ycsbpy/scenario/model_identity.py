@@ -1,8 +1,9 @@
-"""Says which work each shipped model sends, so that its file can change without breaking what users have stored.
+"""Gives each built-in scenario a stable checksum, so that its file can change without invalidating stored results.
 
-Sweeps and comparisons recognise a user's scenario by the checksum of its file. A shipped model declares its checksum
-here instead, and keeps it as long as a run with the same settings sends the same work. So a model may get faster code,
-and new parameters and operations whose defaults change nothing. ``test_model_identity.py`` records each model's work.
+Sweeps and comparisons recognise a user's scenario by the checksum of its file. A built-in scenario declares its
+checksum here instead, and keeps it as long as the same settings produce the same requests. It may therefore gain faster
+code, and new parameters and operations whose defaults change nothing. ``test_model_identity.py`` records each
+scenario's requests.
 """
 
 from __future__ import annotations
@@ -19,23 +20,28 @@ if TYPE_CHECKING:
 __all__ = ["CHECKSUM", "IDENTITIES", "Identity", "identity_of", "model_with_checksum"]
 
 CHECKSUM = "scenario.checksum"
-"""The property by which a result says what has been run."""
+"""The name of the property that identifies the scenario in a stored result."""
 
 
 class Identity(NamedTuple):
-    """What releases have stored about a model."""
+    """The checksums and parameters by which stored results and manifests identify a built-in scenario."""
 
     checksum: str
-    """Choose a new one if the work changes. Until 0.5.0, it was that of the file."""
+    """The scenario's stable checksum. Change it if the generated requests change. Until 0.5.0, it was the file's
+    checksum."""
     table_parameters: tuple[str, ...] = ()
-    """The parameters that the descriptions of its tables have always had. Never add one: a table that was loaded
-    before a parameter existed counts as loaded with its default, or with its value in ``earlier_values``."""
+    """The parameters that the scenario's manifests have always contained.
+
+    Never add one: a table that was loaded before a parameter existed counts as loaded with its default, or with its
+    value in ``earlier_values``.
+    """
     checksum_in_0_4: str = ""
-    """If the file of version 0.4.0 was another one, with the same work."""
+    """The checksum in version 0.4.0, if that file differed but generated the same requests."""
     earlier_values: tuple[tuple[str, str], ...] = ()
-    """New parameters whose defaults change the load, each with the value that loads as earlier releases did."""
+    """Parameters added later whose defaults change the load, each with the value that reproduces earlier releases."""
     checksum_in_0_6: str = ""
-    """If version 0.6.0 sent other statements. Its sweeps continue, with a warning."""
+    """The checksum in version 0.6.0, if that version sent different statements. Its sweeps can be resumed, with a
+    warning."""
 
 
 IDENTITIES = {
@@ -61,7 +67,8 @@ IDENTITIES = {
 
 
 def identity_of(source: Script | Scenario) -> Identity | None:
-    """The identity of a shipped model; ``None`` for any other scenario, also for a copy of a model's file."""
+    """Return a built-in scenario's checksum record, or ``None`` for any other scenario, including a copy of a built-in
+    file."""
     path = Path(getattr(source, "path", ""))
     if path.stem in IDENTITIES and shipped_models().get(path.stem) == path:
         return IDENTITIES[path.stem]
@@ -69,6 +76,6 @@ def identity_of(source: Script | Scenario) -> Identity | None:
 
 
 def model_with_checksum(checksum: str) -> str | None:
-    """The name of the shipped model that sends the same work as a result with this checksum."""
+    """Return the name of the built-in scenario that matches a stored result's checksum, if any."""
     names = (name for name, each in IDENTITIES.items() if checksum in (each.checksum, each.checksum_in_0_4))
     return next(names, None) if checksum else None

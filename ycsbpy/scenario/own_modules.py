@@ -1,7 +1,6 @@
-"""The modules that a scenario imports from its folder. Two scenarios can each have a ``helpers.py``.
+"""Isolates the modules that a scenario imports from its folder, so that two scenarios can each have a ``helpers.py``.
 
-Python has one table of modules, so it has those of one scenario at a time: the one that was used last. Installed
-packages are shared.
+``sys.modules`` holds only the modules of the most recently used scenario. Installed packages are shared.
 """
 
 from __future__ import annotations
@@ -32,17 +31,20 @@ class OwnModules:
 
     def __init__(self, folder: Path) -> None:
         self._folder = str(folder)
-        self._paths: list[str] = []  # what it has added to sys.path
+        self._paths: list[str] = []  # the scenario's additions to sys.path
         self._modules: dict[str, ModuleType] = {}
-        self._others: set[str] = set()  # the names in sys.modules when its turn began
+        self._others: set[str] = set()  # the names in sys.modules at activation
         self._files: list[str] = []
         self.checksum = ""
-        """The checksum of the files that the scenario has imported at its start; empty if there are none."""
+        """The checksum of the local files that the scenario imported while loading; empty if there are none."""
 
     @contextmanager
     def importing(self, script: ModuleType) -> Iterator[None]:
-        """Run the scenario's file in this block. Its folder comes after the installed packages, but before the folder
-        of the program and the current one, even if the program has imported a module of the same name from there."""
+        """Set up ``sys.path`` and ``sys.modules`` for executing the scenario's file within the ``with`` block.
+
+        The scenario's folder is searched after the installed packages, but before the program's folder and the working
+        directory, even if the program has already imported a module of the same name from there.
+        """
         self._make_current()
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
         late = [entry for entry in path if _is_of_program(entry)]
@@ -52,7 +54,7 @@ class OwnModules:
         self._others = set(sys.modules)
         self._modules[script.__name__] = sys.modules[script.__name__] = script  # dataclasses and pickle look there
         sys.path[:] = [*(entry for entry in path if entry not in late), self._folder, *late]
-        sys.dont_write_bytecode = True  # it would hide a change within the same second
+        sys.dont_write_bytecode = True  # cached bytecode would hide an edit within the same second
         try:
             yield
         finally:
@@ -68,7 +70,7 @@ class OwnModules:
             self.checksum = _checksum(self._files)
 
     def use(self) -> None:
-        """Let imports in the scenario's functions find its modules from now on."""
+        """Make this scenario's local modules importable, replacing those of the previously active scenario."""
         if OwnModules._current is not self:
             self._make_current()
             self._others = set(sys.modules)
@@ -79,7 +81,8 @@ class OwnModules:
     @classmethod
     @contextmanager
     def set_aside(cls) -> Iterator[None]:
-        """Take the modules of all scenarios away in this block, so that no new process inherits their folders."""
+        """Temporarily remove the active scenario's modules and ``sys.path`` entries, so that new processes do not
+        inherit them."""
         last, cls._current = cls._current, None
         if last is not None:
             last._put_away()  # noqa: SLF001  of the same class
@@ -111,7 +114,7 @@ class OwnModules:
                 sys.path.remove(entry)
 
     def _adopt_modules(self, folders: Collection[str]) -> dict[str, ModuleType]:
-        """Keep and return the modules that were imported from these folders during the scenario's turn."""
+        """Record and return the modules that were imported from these folders while the scenario was active."""
         loaded = _modules_from(folders)
         found = {
             name: module
@@ -133,8 +136,10 @@ def _is_of_program(entry: str) -> bool:
 
 
 def _modules_from(folders: Collection[str]) -> dict[str, ModuleType]:
-    """The modules that were found in these folders, with their submodules. Compiled ones cannot be loaded twice, so
-    their packages are left out."""
+    """Return the imported modules that come from these folders, with their submodules.
+
+    Packages with compiled extensions are excluded, because they cannot be loaded twice.
+    """
     if not folders:
         return {}
     wanted, modules = {Path(folder).resolve() for folder in folders}, dict(sys.modules)

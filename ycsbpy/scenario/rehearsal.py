@@ -1,6 +1,7 @@
-"""Does operations of a scenario in memory, and notes their calls: for dry runs, and to see what a load will write.
+"""Simulates a scenario's operations in memory and records their calls, for ``--dry-run`` and to predict what a load
+writes.
 
-Only a server can answer statements and commands. Here they get empty answers, and an operation may end at one.
+SQL statements and commands need a real server. Here they return empty results, which may end an operation early.
 """
 
 from __future__ import annotations
@@ -37,11 +38,11 @@ _MOST_BYTES = 1 << 26
 _OWN_CALLS = ("sql", "command")
 ALL_CALLS = frozenset({"keys", *_OWN_CALLS})
 _WHATEVER_THE_ANSWER = ("raised_NameError", "raised_MissingAwaitError", "raised_NotSupportedError", "raised_UsageError")
-"""The failures of an operation that no answer of a server causes."""
+"""Script errors that would occur regardless of the server's responses."""
 
 
 class Call(NamedTuple):
-    """A call of ``drivers.access``, and its answer."""
+    """A database call that a dry run recorded, with its response."""
 
     name: str
     arguments: tuple[Any, ...]
@@ -50,19 +51,19 @@ class Call(NamedTuple):
 
 
 class Rehearsed(NamedTuple):
-    """An operation that was done in memory, with its calls and its result."""
+    """An operation that a dry run simulated, with its database calls and its result."""
 
     name: str
     number: int | None
-    """``None`` for a function that is called only once."""
+    """The operation's number; ``None`` for a hook that is called only once."""
     calls: list[Call]
     result: Result
     needs_server: bool = False
-    """Whether it has ended early, because it lacks what only a server can answer. That is no failure."""
+    """Whether the simulated operation ended early because it needs a real server's response. This is not a failure."""
 
     @property
     def written(self) -> dict[bytes, bytes]:
-        """The keys that it has put, with their values."""
+        """The key-value pairs that the operation wrote."""
         pairs = {}
         for call in self.calls:
             if call.name == "put_many":
@@ -75,12 +76,12 @@ class Rehearsed(NamedTuple):
 
 
 def may_need_answers(operation: Rehearsed) -> bool:
-    """Whether an operation has failed, and other answers to its calls could have changed that."""
+    """Whether a simulated operation failed in a way that real server responses might have prevented."""
     return bool(operation.result.outcome and operation.calls) and operation.result.error not in _WHATEVER_THE_ANSWER
 
 
 class Rehearsal:
-    """A table in memory, which keeps its data from one ``perform`` to the next."""
+    """Simulates a scenario's steps on an in-memory table, whose data persists between steps."""
 
     def __init__(
         self,
@@ -90,25 +91,27 @@ class Rehearsal:
         calls: Collection[str] = ALL_CALLS,
         check_command: CommandCheck | None = None,
     ) -> None:
-        """``calls`` are the kinds of call that the database has, as in ``Capabilities.scenario_calls``."""
+        """Create the in-memory table. ``calls`` names the APIs that the database supports, as in
+        ``Capabilities.scenario_calls``."""
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[Call] = []
         table = table_of(scenario, config, MemoryDriver())
         noting = _NotingAccess(table.access, self._calls, table.is_raw, calls, check_command)
         has_own_calls = any(call in calls for call in _OWN_CALLS)
-        # Only databases without own calls have raw data. An unknown database gets what the scenario can run on.
+        # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
         may_be_raw = scenario.has_transactions if calls == ALL_CALLS else not has_own_calls
         is_raw = table.is_raw and may_be_raw
         self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_rehearsal=has_own_calls)
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
     def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
-        """Do operations one after another. This ends early at a failure, after 2 seconds, or after 64 MiB."""
+        """Simulate a step for each operation number in turn. Stops early at a failure, after 2 seconds, or after
+        writing 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
             return thread.submit(asyncio.run, self._perform(step, phase, numbers)).result()
 
     def perform_once(self, step: Step) -> Rehearsed:
-        """Call a function that takes no ``draw``, such as one of the schema."""
+        """Simulate a hook that takes no ``draw`` argument, such as a schema function."""
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
@@ -119,7 +122,7 @@ class Rehearsal:
         return done._replace(number=None)
 
     def sample_load(self) -> Iterator[Rehearsed]:
-        """Call the schema, each load step for its first record, and ``after_load``."""
+        """Simulate the schema functions, the first record of each load step, and the ``after_load`` hooks."""
         scenario = self._scenario
         yield from map(self.perform_once, scenario.schema_steps.values())
         for step in scenario.load_steps:
@@ -156,7 +159,8 @@ class Rehearsal:
 
 @dataclass
 class _NotingAccess:
-    """Passes calls on and notes them. It refuses what TiKV does not have for transactional data."""
+    """Forwards database calls to the in-memory table and records them. Rejects calls that the real database would not
+    support."""
 
     target: Any
     calls: list[Call]
@@ -165,7 +169,7 @@ class _NotingAccess:
     check_command: CommandCheck | None
     locks: bool = False
     is_block: bool = False
-    """Whether it stands for the transaction of a block of a load, which ``Db`` knows by its ``end_record``."""
+    """Whether this simulates the transaction of a load's batch. ``Db`` detects that by the ``end_record`` attribute."""
 
     def begin(self, *, pessimistic: bool) -> _NotingAccess:
         self.calls.append(Call("begin", (), {"pessimistic": pessimistic}))

@@ -1,7 +1,7 @@
-"""The ``db`` of a continued load, whose records may be in the database already.
+"""The ``db`` for a resumed load, whose records may already be in the database.
 
-Such a load may send only calls that change nothing when they are sent twice. Each call is judged before it is sent,
-because no sample of the records could show what a rare one does.
+A resumed load may send only idempotent calls. Every call is checked before it is sent, because sampling could miss what
+a rare record does.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ __all__ = ["RepeatingDb", "RepeatingTable"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RepeatingTable(Table):
-    """The table of a load that writes records again."""
+    """The table handle for a resumed or retried load, which permits only idempotent calls."""
 
     can_repeat: Callable[[object], bool]
-    """Whether a statement or a command is safe to send twice."""
+    """A predicate for whether a statement or command is safe to send twice."""
 
     @classmethod
     def of(cls, table: Table, can_repeat: Callable[[object], bool]) -> RepeatingTable:
@@ -36,18 +36,21 @@ class RepeatingTable(Table):
 
 
 class RepeatingDb(Db):
-    """Refuses statements and commands that the table's ``can_repeat`` does not accept, and a write that changes a
-    value which the record has read, as a counter does."""
+    """A ``Db`` that rejects calls which are unsafe to send twice.
+
+    These are statements and commands that fail the table's ``can_repeat``, and writes that change a value read earlier
+    for the same record, such as a counter.
+    """
 
     _table: RepeatingTable
 
     def __init__(self, table: object, calls: object) -> None:
-        """The native base class has taken the arguments already."""
+        """Initialize the Python attributes. The Cython base class has already stored the arguments."""
         self._reads: dict[bytes, bytes] = {}
 
     @property
     def _values_read(self) -> dict[bytes, bytes]:
-        """What the record has read, inside and outside of its transactions."""
+        """The key-value pairs read while loading the current record, both inside and outside transactions."""
         return self._outer._reads if isinstance(self._outer, RepeatingDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
@@ -91,7 +94,7 @@ class RepeatingDb(Db):
         if not hasattr(self._calls, "command"):
             return super().command(*words)
         self._check_repeatable(words, "command")
-        return self._with_reply(self._calls.command(words))  # MongoDB's session notes the line of our caller
+        return self._with_reply(self._calls.command(words))  # MongoDB's session records the caller's line
 
     def _check_repeatable(self, call: object, noun: str) -> None:
         if not self._table.can_repeat(call):
@@ -102,7 +105,7 @@ class RepeatingDb(Db):
             self._refuse(CHANGES_KEY, "this call changes a value that it has read, which is not safe to do twice")
 
     def _refuse(self, error: str, reason: str) -> NoReturn:
-        """The record fails even if the step catches the exception."""
+        """Reject a non-idempotent call. The record fails even if the load step catches the exception."""
         refusal = StatementError(Outcome.FAILED, error, reason, is_mistake=True)
         self._failure = self._failure or refusal
         raise refusal

@@ -1,4 +1,4 @@
-"""Finds and runs the file of a scenario, and says where in it an exception was raised."""
+"""Loads a scenario from its Python file, and maps exceptions to lines in that file."""
 
 from __future__ import annotations
 
@@ -30,16 +30,17 @@ _MOST_BYTES = 16 << 20
 
 @dataclass(frozen=True, slots=True)
 class Script:
-    """A file with its content, so that it can be sent to workers."""
+    """The path and source code of a scenario's file, in a form that can be sent to workers."""
 
     path: str
     source: bytes
     modules: str = ""
-    """The checksum of the modules that it imports from its folder."""
+    """The checksum of the modules that the script imports from its folder."""
 
     @classmethod
     def read(cls, name: str) -> Script:
-        """Read a file or a shipped model, and run it unless it is as it was before. Raises ``UsageError``."""
+        """Read a scenario file or a built-in scenario, and execute it unless an identical version is cached. Raises
+        ``UsageError``."""
         models = shipped_models()
         try:
             path = models.get("oltp" if name in SYSBENCH_TESTS else name) or Path(name).expanduser().absolute()
@@ -61,7 +62,8 @@ class Script:
         return blake2b(b"\n".join(self.source.splitlines()) + self.modules.encode(), digest_size=4).hexdigest()
 
     def run(self) -> Scenario:
-        """A second copy of the scenario and its modules, with variables of its own. Raises ``UsageError``."""
+        """Execute the script again and return an independent copy of its scenario, with separate globals and modules.
+        Raises ``UsageError``."""
         with _lock:
             try:
                 return _run(self.path, self.source).scenario
@@ -77,7 +79,7 @@ class _LoadedScript(NamedTuple):
 _loaded_scripts: dict[tuple[str, bytes], _LoadedScript] = {}
 _lock = threading.RLock()
 _is_loading = ContextVar("is_loading", default=False)
-"""Whether the caller is the top level of a scenario's file."""
+"""Whether the top-level code of a scenario's file is currently executing."""
 
 
 def check_no_script_is_loading() -> None:
@@ -90,8 +92,10 @@ def check_no_script_is_loading() -> None:
 
 
 def scenario_in(script: Script) -> Scenario:
-    """The scenario of a script, whose modules imports now find. Like an import, this runs it only once. Raises
-    ``UsageError``."""
+    """Return the scenario that a script defines, and make its local modules importable.
+
+    As with an import, the script is executed only once. Raises ``UsageError``.
+    """
     with _lock:
         loaded = _loaded_scripts.get((script.path, script.source))
         if loaded is None or loaded.modules.checksum != script.modules:  # a worker can live longer than a command
@@ -104,7 +108,7 @@ def scenario_in(script: Script) -> Scenario:
 
 
 def _run(file: str, source: bytes) -> _LoadedScript:
-    """Run a file as a new module, which can import those beside it. Raises ``UsageError`` if that fails."""
+    """Execute a scenario's file as a new module that can import from its folder. Raises ``UsageError`` on failure."""
     path = Path(file)
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), OwnModules(path.parent)
     module.__file__ = file
@@ -128,19 +132,20 @@ def _run(file: str, source: bytes) -> _LoadedScript:
 
 
 def file_of(function: Function) -> str:
-    """The file in which a function is defined; empty if it has none."""
+    """Return the path of the file that defines a function; empty if there is none."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return code.co_filename if code else ""
 
 
 def place_of(function: Function) -> str:
-    """``files.py:12``: where a function is defined."""
+    """Return where a function is defined, such as ``files.py:12``."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)
 
 
 def located(error: BaseException, file: str, message: str = "") -> str:
-    """An exception or its ``message`` in one line, after the last line of ``file`` that led to it."""
+    """Format an exception on one line, prefixed with its innermost location in ``file``. ``message`` replaces the
+    exception's text."""
     lines = [line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == file]
     where = Path(file).name + (f":{lines[-1]}" if lines else "")
     text = " ".join(safe_data(message or str(error)).split())

@@ -1,4 +1,5 @@
-"""The settings of a scenario's calls, which properties for TiKV feed, and where these mean something else."""
+"""Derives a scenario's transaction and timeout settings from the TiKV properties, and warns where another database
+ignores them."""
 
 from __future__ import annotations
 
@@ -19,18 +20,19 @@ __all__ = ["CallSettings", "scenario_warnings", "unused_defaults"]
 
 _NAMED_ELSEWHERE = ("tikv.pd",)
 _FOR_KEYS = ("tikv.pessimistic",)
-"""The calls on keys honour these on every database."""
+"""The TiKV properties that the key-value API honours on every database."""
 
 
 class CallSettings(NamedTuple):
-    """How a scenario's calls work on one database."""
+    """The transaction, retry and timeout settings for a scenario's calls on one database."""
 
     is_raw: bool
-    """Whether transactions run as single calls. Only a database that has nothing but calls on keys can do that."""
+    """Whether a transaction's calls run individually, without atomicity. Only pure key-value databases have this
+    mode."""
     pessimistic: bool
     retries: int
     seconds: float
-    """The time limit, unless the database has its own."""
+    """The timeout in seconds, unless the database has its own setting."""
     read_timestamps: bool
 
     @classmethod
@@ -60,18 +62,18 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
 
 
 def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
-    """The properties that the scenario itself sets for TiKV, and that mean nothing here. Results leave them out."""
+    """Return the scenario's TiKV defaults that have no effect on this database. Reports omit them."""
     if capabilities.needs_tikv:
         return []
     unused = _without_effect(scenario, config, capabilities) if capabilities.has_server else ()
     implied = (
         ["tikv.type"] if "tikv.type" not in scenario.properties else []
-    )  # it only says that there are transactions
+    )  # it only indicates that there are transactions
     return [name for name in (*unused, *implied) if config.is_example(name)]
 
 
 def _without_effect(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
-    """The properties for TiKV that are set, and that another server ignores."""
+    """Yield the TiKV properties that are set but that this database ignores."""
     honoured = {*_NAMED_ELSEWHERE}
     if "keys" in capabilities.scenario_calls and not scenario._has_tables:  # noqa: SLF001  ours
         honoured.update(_FOR_KEYS)

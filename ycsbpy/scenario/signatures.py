@@ -1,7 +1,7 @@
-"""Refuses a function whose first arguments are not meant for ``db`` and ``draw``.
+"""Checks that a scenario's functions take ``db`` and ``draw`` as their first arguments.
 
-These two are passed by position, and all others by name. So in ``async def buy(db, fast)``, ``fast`` would be the
-``Draw`` instead of the parameter, and the function would do other work without any error.
+These two are passed by position, and all others by name. So in ``async def buy(db, fast)``, ``fast`` would receive the
+``Draw`` instead of the parameter, and the function would silently do the wrong work.
 """
 
 from __future__ import annotations
@@ -20,12 +20,14 @@ __all__ = ["check_signature"]
 
 _BY_POSITION = ("db", "draw")
 _OTHER_WORDS_FOR_DB = ("table", "target")
-"""They are also names of properties."""
+"""Argument names that are accepted for ``db``, although they are also property names."""
 
 
 def check_signature(step: Step, scenario: Scenario) -> None:
-    """Raise ``UsageError`` with the right signature. Parameters may be declared after the function, so its decorator
-    cannot know this."""
+    """Raise ``UsageError``, showing the correct signature, if a function omits its ``db`` or ``draw`` argument.
+
+    The decorator cannot check this, because parameters may be declared after the function.
+    """
     takes_draw = step in scenario.operations.values() or step in scenario.load_steps
     roles = _BY_POSITION if takes_draw else _BY_POSITION[:1]
     arguments = list(inspect.signature(step.function).parameters.values())

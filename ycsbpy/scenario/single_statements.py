@@ -1,9 +1,9 @@
 """Lets the native engine run the built-in tests whose operation is one SQL statement, such as ``point_select``.
 
-A coroutine for each operation would double the client's CPU time. So Python calls the operation's function ahead of its
-time with a ``db`` that only records the statement, and the engine sends it. That is correct only for a function that
-keeps no state, and that asks of its result at most whether it has a row. No program can tell this from a user's
-function, so the operations are listed here. ``test_single_statements.py`` compares both paths for each of them.
+A coroutine for each operation would double the client's CPU time. So Python calls the operation's function in advance
+with a ``db`` that only records the statement, and the engine sends it. That is correct only for a stateless function
+that at most checks whether its result has a row. This cannot be detected automatically, so the operations are listed
+here. ``test_single_statements.py`` compares both paths for each of them.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ if TYPE_CHECKING:
 __all__ = ["OPERATIONS", "single_statements"]
 
 OPERATIONS = {"oltp": ("point_select", "update_index", "update_non_index", "delete"), "tpcb": ("select_only",)}
-"""By the name of their scenario."""
+"""The built-in operations that consist of one SQL statement, by scenario name."""
 
 
 def single_statements(
     scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
 ) -> SingleStatements | None:
-    """Describe the only operation of a run for the engine. Return ``None`` if the operation needs coroutines."""
+    """Prepare a run's single-statement operation for the native engine. Return ``None`` if it must run in Python."""
     if identity_of(config.source) is None or step.name not in OPERATIONS.get(scenario.name, ()):
         return None
     function = with_parameters(step, scenario, config)
@@ -57,7 +57,7 @@ def single_statements(
 
 
 class _EmptyDb:
-    """Shows what a function does if its statement finds no row."""
+    """A fake ``db`` that returns no rows, to observe how an operation handles an empty result."""
 
     def __init__(self) -> None:
         self.statements = 0
@@ -74,7 +74,7 @@ class _EmptyDb:
 
 
 class _RecordingDb:
-    """Records the statement of each operation, and pretends that it has found a row."""
+    """A fake ``db`` that captures each operation's statement and returns one row."""
 
     _call: SqlCall
 

@@ -31,16 +31,19 @@ _FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MOST_BYTES = 16 << 20
 _STATEMENT = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
 _WORD_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
-"""The group is empty for a comment, and for the random key of pg_dump. MySQL runs ``/*! … */``."""
+"""Matches an SQL token (captured), or a comment or pg_dump's random key (not captured). ``/*! … */`` is code in
+MySQL."""
 
 
 def texts_of(steps: Iterable[Step]) -> list[str]:
-    """The texts in the order of the source code. A function whose source is not available has none."""
+    """Return the literals and SQL files that the steps' functions use, in source order. Functions without source code
+    are skipped."""
     return [text for step in steps for text in _Collector(Path(file_of(step.function)).parent).of_value(step.function)]
 
 
 def checksum_of(steps: Iterable[Step]) -> str:
-    """A checksum that ignores comments, layout and the names of variables; empty if there are no texts."""
+    """Return a checksum of the literals that the steps use, ignoring comments, layout and variable names; empty without
+    literals."""
     words = [word for text in texts_of(steps) for word in _WORD_OR_COMMENT.findall(text) if word]
     return hashlib.sha256(json.dumps(words).encode()).hexdigest()[:12] if words else ""
 
@@ -69,7 +72,8 @@ class _Collector:
                 yield from (text for item in value for text in self.of_value(item))
 
     def _of_files(self, path: Path) -> Iterator[str]:
-        """The name may be a pattern, and the file may be in a subfolder whose name the code joins to it."""
+        """Yield the contents of the files that match a path or glob. Falls back to subfolders, because the code may
+        join a folder to the name."""
         if not _FILE_NAME.fullmatch(path.name):
             return
         with suppress(OSError, ValueError):
@@ -115,7 +119,8 @@ class _Collector:
             yield from self._of_node(child, variables)
 
     def _of_variable(self, name: str, value: object) -> list[str]:
-        """A variable that is neither a constant nor a statement may be state, such as a counter."""
+        """Return a variable's literals if it is a constant, a function or a statement. Other variables may be state,
+        such as a counter."""
         texts = list(self.of_value(value))
         if name.isupper() or callable(value) or any(map(_STATEMENT.search, texts)):
             return texts
@@ -123,7 +128,7 @@ class _Collector:
 
 
 def _joined_text(node: ast.expr, variables: Mapping[str, object]) -> str:
-    """The value of an f-string or a concatenation, as far as it is constant."""
+    """Evaluate an f-string or a concatenation, with a placeholder for each part that is not constant."""
     match node:
         case ast.Constant(value=str(text)):
             return text

@@ -1,7 +1,7 @@
-"""Keeps the clients of a load from beginning a step until the job has opened it.
+"""Makes the clients of a load wait at the start of each step until the job releases that step.
 
-All steps are one phase, whose operations are handed out in their order. A client that has taken an operation of a later
-step waits here, before the operation's time begins. The runner waits in the same way for the keys of a trace.
+All steps form one phase, whose operations are handed out in order. A client with an operation of a later step waits
+here, before timing starts. The runner uses the same mechanism for the per-key order of a trace.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ __all__ = ["StepOrder"]
 
 class StepOrder(KeyOrder):
     def __init__(self, operations: Mapping[int, int]) -> None:
-        """``operations`` says how many this load generator has in each step, by the step's kind of operation."""
+        """Start with all steps blocked. ``operations`` is this shard's operation count per step, keyed by operation
+        kind."""
         super().__init__()
         self._left = dict(operations)
         self._has_failure = False
@@ -34,7 +35,7 @@ class StepOrder(KeyOrder):
         return _PlaceInSteps(self)
 
     def note_end(self, kind: int, *, is_ok: bool) -> None:
-        """An operation has ended, or will not begin."""
+        """Record that an operation of a load step has finished or will never start."""
         self._has_failure |= not is_ok
         self._left[kind] -= 1
         if not self._left[kind]:
@@ -44,14 +45,14 @@ class StepOrder(KeyOrder):
         await self._has_clients.wait()
 
     async def run_step(self, kind: int) -> bool:
-        """Open a step, and wait for the end of its operations. Return whether all of them were successful."""
+        """Let the clients start a load step, and wait until it finishes. Return whether all operations succeeded."""
         self.opened[kind].set()
         if self._left[kind]:
             await self._ended[kind].wait()
         return not self._has_failure
 
     def open_all(self) -> None:
-        """Let the waiting clients go, after the phase was stopped."""
+        """Release all waiting clients after the phase was stopped."""
         for event in self.opened.values():
             event.set()
 

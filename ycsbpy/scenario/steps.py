@@ -1,4 +1,4 @@
-"""Calls the functions of a scenario with their parameters, and turns what happens into results."""
+"""Binds parameters to a scenario's functions, calls them, and converts their exceptions to results."""
 
 from __future__ import annotations
 
@@ -47,8 +47,8 @@ _DONE = Result(Outcome.OK)
 
 
 def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
-    """The table on which the calls of a scenario's ``db`` work. Raises ``NotSupportedError`` if the driver has no calls
-    on keys."""
+    """Create the table handle for a scenario's ``db``. Raises ``NotSupportedError`` if the driver has no key-value
+    API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = CallSettings.of(config, capabilities_of(driver))
@@ -71,8 +71,11 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
 def with_parameters(
     step: Step, scenario: Scenario, config: Config, found: Mapping[str, object] | None = None
 ) -> Function:
-    """The function of a step, with the values of its parameters. ``found`` has the results of the functions of
-    ``before_run``, if they were called. Raises ``UsageError`` for an unknown parameter."""
+    """Return a step's function with its parameter values bound.
+
+    ``found`` has the results of the ``before_run`` hooks, if they have run. Raises ``UsageError`` for an unknown
+    parameter.
+    """
     values = {}
     for argument in step.arguments:
         name = argument.name
@@ -98,7 +101,8 @@ def with_parameters(
 
 
 def call_plain(step: Step, scenario: Scenario, config: Config) -> object:
-    """Call a function that gets only parameters, such as that of a ``count``. Raises ``UsageError`` if it fails."""
+    """Call a synchronous function that takes only scenario parameters, such as ``count=``. Raises ``UsageError`` if it
+    fails."""
     function = with_parameters(step, scenario, config)
     try:
         return function()
@@ -109,7 +113,7 @@ def call_plain(step: Step, scenario: Scenario, config: Config) -> object:
 
 
 def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
-    """The names of ``tables=``. Raises ``UsageError`` if their function fails."""
+    """Return the scenario's table names. Raises ``UsageError`` if its ``tables=`` function fails."""
     function = scenario._tables_function  # noqa: SLF001  ours
     if function is None:
         return scenario.tables
@@ -119,7 +123,8 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
 
 
 class Performer(StepCall):
-    """Does the operations of a step, and counts their calls. ``function`` is that of ``with_parameters``."""
+    """Executes the operations of one scenario step and counts their database calls. ``function`` has its parameters
+    bound."""
 
     def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
         self._step = step
@@ -134,7 +139,7 @@ class Performer(StepCall):
             self.tally.statements = table.access.statements
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
-        """The result of an operation whose function has raised an exception. ``StepCall`` calls this."""
+        """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
         if ends_as_expected(db, error):
             return _DONE
         of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
@@ -148,12 +153,12 @@ class Performer(StepCall):
 
 
 def result_of_exception(step: Step, error: BaseException) -> Result:
-    """The result of an operation whose own code has raised an exception."""
+    """Return a script-error result for an exception raised by the scenario's code."""
     return MistakeResult(Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(step, error))
 
 
 def exception_text(step: Step, error: BaseException) -> str:
-    """An exception of a step in one line, with the user's file and line."""
+    """Format a step's exception on one line, with the location in the user's file."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     if isinstance(error, MissingAwaitError):
@@ -172,7 +177,8 @@ def exception_text(step: Step, error: BaseException) -> str:
 
 
 def _missing_call(error: BaseException) -> str:
-    """The message for a call that ``db`` or ``draw`` does not have, such as ``db.execute``; otherwise empty."""
+    """Return a message for the use of a nonexistent ``db`` or ``draw`` method, such as ``db.execute``; empty for other
+    errors."""
     if not isinstance(error, AttributeError) or not isinstance(error.obj, Db | Draw):
         return ""
     name, kind = ("db", Db) if isinstance(error.obj, Db) else ("draw", Draw)

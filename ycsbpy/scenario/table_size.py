@@ -20,8 +20,10 @@ __all__ = ["with_found_size"]
 
 
 async def with_found_size(config: LoadConfig, driver: DriverBase) -> Config:
-    """Call the trait ``find_size``, and set each value that the user has not set. Raises ``RunError`` or
-    ``ClusterError`` if another tool's tables cannot be read."""
+    """Fill in unset size parameters from the existing tables, using the scenario's ``find_size`` function.
+
+    Raises ``RunError`` or ``ClusterError`` if another tool's tables cannot be read.
+    """
     scenario = config.scenario
     step = scenario._traits.find_size
     if step is None or config.has_found_size():

@@ -39,7 +39,7 @@ def external_parameter(scenario: Scenario, config: Config) -> str:
 
 
 def advice_on_tables(scenario: Scenario) -> str:
-    """Say how the user can choose other tables for a scenario with ``tables=``."""
+    """Return advice on how to select other tables for a scenario that declares ``tables=``."""
     parameters = (scenario.parameters[name] for name in scenario._traits.external)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
@@ -53,7 +53,8 @@ def items_of(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[o
 
 
 def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
-    """Call the trait ``key_ranges``. Raises ``UsageError`` if its result names a table that is not the scenario's."""
+    """Return the primary key ranges that the scenario declares, by table. Raises ``UsageError`` for a table that is not
+    in ``tables=``."""
     scenario = config.scenario
     if (step := scenario._traits.key_ranges) is None:
         return {}
@@ -64,7 +65,8 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
 
 
 def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
-    """Remove the load if the tables are another tool's, and each ``after_load`` function that has nothing to do."""
+    """Return the scenario without ``after_load`` hooks that have no items, and without its load if it uses another
+    tool's tables."""
     if external_parameter(scenario, config):
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
@@ -76,7 +78,8 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 
 
 def for_partial_load(config: LoadConfig) -> Config:
-    """Apply the trait ``partial_load`` if the user has divided a load whose parts would have to wait for each other."""
+    """Apply the scenario's ``partial_load`` parameter values if the user split a load whose stages must run in
+    sequence."""
     if not config.dividing_property() or not config.has_order or config.continues_load():
         return config
     declared = config.scenario._traits.partial_load
@@ -95,7 +98,7 @@ def implied_by_parts(config: Config) -> list[str]:
 
 
 def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
-    """Call the trait ``validate``, which may raise ``UsageError``, and return its warnings."""
+    """Call the scenario's ``validate`` function, which may raise ``UsageError``, and return its warnings."""
     scenario = config.scenario
     if (step := scenario._traits.validate) is None:
         return []

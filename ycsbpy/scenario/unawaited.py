@@ -1,4 +1,5 @@
-"""Finds the line of a call of ``db`` without ``await`` in the source. Noting each call's line would slow all calls."""
+"""Searches the source code for a ``db`` call that lacks ``await``. Recording each call's line at run time would be too
+slow."""
 
 from __future__ import annotations
 
@@ -24,7 +25,7 @@ _Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 def unawaited_line(function: Function) -> tuple[str, int] | None:
-    """The file and the line of the first such call in a step, or in a function of its file that the step names."""
+    """Return the file and line of the first unawaited ``db`` call in a function, or in its helpers in the same file."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return None if code is None else _first_in(code)
 
@@ -38,7 +39,7 @@ def _first_in(code: CodeType) -> tuple[str, int] | None:
         return None
     defined = [node for node in ast.walk(tree) if isinstance(node, _Definition)]
     reached = [node for node in defined if _first_line(node) == code.co_firstlineno]
-    for definition in reached:  # it grows
+    for definition in reached:  # the list grows during the loop
         if lines := list(_lines_without_await(definition)):
             return code.co_filename, min(lines)
         names = _names(definition)
@@ -51,7 +52,7 @@ def _first_line(definition: _Definition) -> int:
 
 
 def _lines_without_await(definition: _Definition) -> Iterator[int]:
-    """The lines of the calls that are neither awaited nor returned, by themselves or through a variable."""
+    """Yield the line of each ``db`` call that is neither awaited nor returned, directly or through a variable."""
     receivers = {"db", *(argument.arg for argument in definition.args.args[:1])}
     passing: list[ast.AST] = [node for node in ast.walk(definition) if isinstance(node, ast.Await | ast.Return)]
     names = {name for node in passing for name in _names(node)} - receivers
@@ -69,7 +70,7 @@ def _lines_without_await(definition: _Definition) -> Iterator[int]:
 
 
 def _keeps_calls(function: ast.expr, awaited: set[str]) -> bool:
-    """Whether it is like ``calls.append`` of a list that is awaited, or makes a task."""
+    """Whether a called function takes over a coroutine: it creates a task, or adds to a list that is awaited."""
     makes_task = isinstance(function, ast.Attribute) and function.attr in ("create_task", "ensure_future", "gather")
     return makes_task or bool(_names(function) & awaited)
 

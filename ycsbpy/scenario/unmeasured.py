@@ -1,5 +1,5 @@
-"""Calls the functions of a scenario that run outside of a phase: its schema, what it does before a run or
-on a new connection, and its checks."""
+"""Calls the scenario functions that are not measured: the schema, ``before_run`` and ``on_connect`` hooks, and
+checks."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ __all__ = ["call_once", "call_step", "call_with", "connect_clients", "unmeasured
 def unmeasured_db(
     scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool, db_type: type[Db] = Db
 ) -> Iterator[Db]:
-    """The ``db`` for one function."""
+    """Provide a ``db`` for a hook or check, whose calls are not measured."""
     table = replace(table_of(scenario, config, driver), pessimistic=False)
     if not table.has_sessions:
         access = _ReadOnly(table.access) if only_reads else table.access
@@ -47,7 +47,8 @@ def unmeasured_db(
 
 
 async def call_with(db: Db, function: Function, *arguments: object) -> Any:
-    """Return the result of ``function(db, *arguments)``. Raises its exceptions, and those of overlooked calls."""
+    """Call ``function(db, *arguments)`` and return its result. Also raises for database calls that failed silently or
+    were not awaited."""
     with noticing_awaits() as client:
         client.db = db
         answer = await failing_if_cancelled_inside(function)(db, *arguments)
@@ -58,8 +59,10 @@ async def call_with(db: Db, function: Function, *arguments: object) -> Any:
 
 
 async def call_once(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
-    """Return the result of a step that takes no ``draw``. Raises ``ClusterError`` if the database fails, and
-    ``RunError`` for a mistake of the scenario."""
+    """Call a scenario's hook with a new ``db``, and return its result.
+
+    Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
+    """
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
         answer = await call_step(db, step, scenario, config)
     setting = getattr(db._table.access, "first_setting", "")  # noqa: SLF001  only SQL servers have it
@@ -69,7 +72,10 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
 
 
 async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arguments: object) -> Any:
-    """Like ``call_once``, with a given ``db`` and the positional ``arguments`` after it."""
+    """Call a scenario's hook with the given ``db`` and ``arguments``, and return its result.
+
+    Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
+    """
     try:
         return await call_with(db, with_parameters(step, scenario, config), *arguments)
     except ClusterError as error:  # a query of the guard has failed
@@ -81,8 +87,10 @@ async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arg
 
 
 async def connect_clients(scenario: Scenario, config: Config, table: Table, clients: int) -> None:
-    """Make the connections of a phase on a database with sessions, and call ``on_connect`` on each. Raises
-    ``ClusterError``, and ``RunError`` for a mistake of the scenario."""
+    """Open a session for each client of a phase, and run the ``on_connect`` hooks on it.
+
+    Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
+    """
     steps = tuple(scenario._connect_steps.values())  # noqa: SLF001  hidden from users
     table.access.set_up_with(_OnConnect(steps, scenario, config, table) if steps else None)
     try:
@@ -98,7 +106,8 @@ async def connect_clients(scenario: Scenario, config: Config, table: Table, clie
 
 @dataclass(frozen=True, slots=True)
 class _OnConnect:
-    """Calls the functions of ``on_connect``. It is equal in all phases of a job, so these keep their connections."""
+    """Runs the ``on_connect`` hooks on a session. Instances compare equal across a job's phases, so that connections
+    are reused."""
 
     steps: tuple[Step, ...]
     scenario: Scenario
@@ -112,7 +121,7 @@ class _OnConnect:
 
 @dataclass
 class _ReadOnly:
-    """Passes on all calls but writes."""
+    """A table access wrapper that rejects writes and forwards all other calls."""
 
     target: Any
 

@@ -1,4 +1,4 @@
-"""The property ``workers``, by which a scenario says how many processes run it."""
+"""The ``workers`` property, which sets how many processes run a scenario."""
 
 from __future__ import annotations
 
@@ -14,16 +14,18 @@ __all__ = ["AUTO", "WORKERS", "workers_of", "workers_property"]
 
 AUTO = "auto"
 WORKERS = "workers"
-"""A property of each scenario, unless a parameter or a driver's property has this name."""
+"""The name of the worker-count property. Every scenario has it, unless a parameter or a driver's property uses the
+name."""
 _ABOUT_WORKERS = "How many worker processes run the scenario if --workers is not given: a number or auto."
 
 
 def workers_property(*, is_stateless: bool) -> Property:
-    """Declare the property. Only a stateless scenario is known to count nothing in a global variable."""
+    """Create the ``workers`` property. It defaults to ``auto`` only for a stateless scenario, because processes do not
+    share globals."""
     return Property(WORKERS, Kind.TEXT, AUTO if is_stateless else "1", _ABOUT_WORKERS, affects_result=False)
 
 
 def workers_of(config: Config) -> str | None:
-    """The processes that a scenario's property asks for: a number or ``auto``. ``None`` without that property."""
+    """Return the scenario's ``workers`` setting, a number or ``auto``; ``None`` if there is no such property."""
     entry = config.properties.get(WORKERS)
     return config.text(WORKERS) if entry is not None and entry.meaning == _ABOUT_WORKERS else None

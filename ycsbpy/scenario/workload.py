@@ -1,4 +1,4 @@
-"""A scenario with its properties and a seed, as the ``Workload`` that the runner runs."""
+"""Adapts a scenario, its configuration and a seed to the ``Workload`` interface."""
 
 from __future__ import annotations
 
@@ -45,13 +45,16 @@ _SAMPLE_FOR_SIZE = 200
 
 
 class ScenarioWorkload(StepSource, Workload):
-    """Lets the runner run a scenario. Each step is a kind of operation, and the load steps are the last kinds.
-    Only the subclass in ``load`` performs these."""
+    """Adapts a scenario to the ``Workload`` interface.
+
+    Each step is an operation kind. The load steps are the last kinds, and only the subclass ``ScenarioLoad`` executes
+    them.
+    """
 
     describes_table = True
     seed: int
     _calls_of_database = ALL_CALLS
-    """The kinds of call that a dry run accepts; all of them until the database is known."""
+    """The APIs (``keys``, ``sql``, ``command``) that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
 
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
@@ -67,7 +70,7 @@ class ScenarioWorkload(StepSource, Workload):
         super().__init__(seed, weights, _FIRST_KIND)
         self.needs_load = scenario.load_step is not None
         self._lookup_results: dict[str, object] = {}
-        """The results of the functions of ``before_run``. Workloads with other seeds share them."""
+        """The results of the ``before_run`` hooks, shared with reseeded copies of this workload."""
         self.checks_table = bool(scenario.checks)
         self.batches = scenario.loads_in_blocks
 
@@ -91,7 +94,7 @@ class ScenarioWorkload(StepSource, Workload):
         return calls
 
     async def create_schema(self, driver: DriverBase, say: Callable[[str], None]) -> None:
-        """Call the functions that create the scenario's tables. Raises ``RunError`` for a mistake of the scenario, and
+        """Call the functions that create the scenario's tables. Raises ``RunError`` for a script error, and
         ``ClusterError`` if the database fails."""
         for name, step in self.scenario.schema_steps.items():
             say(f"creating the schema: {name} …")
@@ -127,7 +130,8 @@ class ScenarioWorkload(StepSource, Workload):
         return table.has_sessions
 
     async def _check_names_of_clients(self, driver: DriverBase, clients: Sessions) -> None:
-        """Raise ``UsageError`` if ``on_connect`` leads the clients to other tables than those that the load creates."""
+        """Raise ``UsageError`` if an ``on_connect`` hook makes table names resolve to other tables than the load
+        creates."""
         own_tables, has_set_up = capabilities_of(driver).own_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
         if (
             own_tables is None
@@ -157,7 +161,8 @@ class ScenarioWorkload(StepSource, Workload):
             with_parameters(step, self.scenario, self.config)
 
     def check_load_calls(self) -> None:
-        """Raise ``NotSupportedError`` if the load of a script begins with a call that the database lacks."""
+        """Raise ``NotSupportedError`` if a simulated start of the load uses an API that the database lacks. Checks only
+        scenario files."""
         if self.script is None:
             return
         rehearsal = Rehearsal(self._stand_in, self.config, self.seed, self._calls_of_database, self._check_command)
@@ -181,13 +186,14 @@ class ScenarioWorkload(StepSource, Workload):
 
     @property
     def records(self) -> range:
-        """The numbers that a load has to write, as ``load_steps`` counts them."""
+        """The range of records to load, numbered consecutively across all load steps."""
         first, count = self.config.integer("insertstart"), self.config.optional_integer("insertcount")
         return range(first, first + count if count else self.config._end_of_load())  # noqa: SLF001  ours
 
     @property
     def loads_keys(self) -> bool:
-        """Whether the load is known to write keys. That is known only of a script."""
+        """Whether a sample of the load writes through the key-value API. Always false for a scenario that is not from a
+        file."""
         return any(operation.written for operation in self._small_sample)
 
     def load_keys(self) -> Sequence[bytes]:
@@ -209,16 +215,20 @@ class ScenarioWorkload(StepSource, Workload):
 
     @cached_property
     def _small_sample(self) -> list[Rehearsed]:
-        return self._sample(_SAMPLE_FOR_SIZE) if self.script else []  # see _stand_in
+        return self._sample(_SAMPLE_FOR_SIZE) if self.script else []  # see ``_stand_in``
 
     @cached_property
     def _stand_in(self) -> Scenario:
-        """The scenario for samples. A load step may have state, such as a file that it reads, so a script is run a
-        second time. A scenario without a script is sampled only if the user asks for splits."""
+        """A separate copy of the scenario for sampling its load, because a load step may have state, such as an open
+        file.
+
+        A scenario object cannot be copied, so it is sampled only if the user requests pre-splitting.
+        """
         return self.config.adapted(self.script.run()) if self.script else self.scenario
 
     def _sample(self, most: int) -> list[Rehearsed]:
-        """What the load steps do for about so many records. Each step has its share of them, and at least one."""
+        """Simulate the load for about ``most`` random records, divided proportionally among the steps, with at least
+        one each."""
         rehearsal, sample = Rehearsal(self._stand_in, self.config, self.seed), []
         for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.own_numbers(self.records)
