@@ -75,7 +75,20 @@ nav:
       - Commands and flags: cli.md
       - Properties: properties.md
       - Problems and warnings: problems.md
-      - Python API: api.md
+      - Python API:
+          - Overview: api.md
+          - Load and run: api/run.md
+          - Read results: api/results.md
+          - Write a scenario: api/scenarios.md
+          - Compare and sweep: api/compare.md
+          - Analyse a run: api/metrics.md
+          - Write a YCSB workload: api/workloads.md
+          - Write a driver: api/drivers.md
+          - Manage a TiKV cluster: api/clusters.md
+          - Configure a benchmark: api/config.md
+          - Handle errors: api/errors.md
+          - Other types: api/other-types.md
+          - Compatibility helpers: api/compatibility.md
       - Input limits: limits.md
       - Stored formats: formats.md
       - Upgrading: upgrading.md

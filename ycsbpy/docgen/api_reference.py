@@ -1,4 +1,4 @@
-"""Generates the page about the Python interface from signatures and docstrings."""
+"""Generates the pages of the API reference from signatures and docstrings."""
 
 from __future__ import annotations
 
@@ -7,105 +7,91 @@ from copy import deepcopy
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+import ycsbpy
+from ycsbpy.docgen.api_pages import COMPATIBILITY_PAGE, TASK_PAGES, ApiPage
 from ycsbpy.docgen.named_types import definition_of, names_in, tree_of
-from ycsbpy.measure import count_types
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["page"]
+__all__ = ["pages"]
 
-HEAD = """# Python
+_INDEX_HEADER = """# Python API
 
-The public classes and functions. This page is generated from their docstrings by `python -m ycsbpy.docgen.reference`.
-Examples are in [the library](library.md) and in the folder `examples/`.
+This reference lists the public functions and classes by task. Most programs need only [`load`](api/run.md#load),
+[`run`](api/run.md#run), and the [`Summary`](api/results.md#summary) that both return. For examples, see
+[the library guide](library.md) and the folder `examples/`.
+
+`python -m ycsbpy.docgen.reference` generates these pages from the docstrings.
+
+| Page | Contents |
+| --- | --- |
 """
-OTHERS = """## Other types
-
-The signatures above name these too. Use the values that you get, but do not import or create the types: where they are
-defined, and what else they have, can change.
-"""
-SECTIONS = (
-    ("Load and run", ("ycsbpy.api", "ycsbpy.runner.stop")),
-    (
-        "Compare and sweep",
-        (
-            "ycsbpy.commands.compare_reports:compare", "ycsbpy.report.compare_documents:Comparison",
-            "ycsbpy.experiment.library:sweep", "ycsbpy.report.sweep_result:SweepResult",
-        ),
-    ),
-    (
-        "Scenarios",
-        (
-            "ycsbpy.scenario.definition:Scenario",
-            "ycsbpy.scenario.db:Db",
-            "ycsbpy._native.workload:Draw",
-            "ycsbpy.scenario.expected:Rollback",
-            "ycsbpy.databases.sql.statements.scripts:split_sql",
-        ),
-    ),
-    (
-        "What was measured",
-        (
-            "ycsbpy.measure.summary", *(f"ycsbpy.measure.count_types:{name}" for name in count_types.__all__),
-            "ycsbpy.measure.windows", "ycsbpy._native.recording:CoarseCounts",
-            "ycsbpy.measure.overview:Glance", "ycsbpy.measure.objectives:Verdict", "ycsbpy.measure.recovery:Recovery",
-            "ycsbpy.measure.problems", "ycsbpy.measure.call_counts", "ycsbpy.measure.diagnosis",
-        ),
-    ),
-    ("Operations", ("ycsbpy.ops", "ycsbpy._native.workload:Operation")),
-    ("Workloads", ("ycsbpy.workload.compose", "ycsbpy.workload.base", "ycsbpy.workload.core")),
-    (
-        "Drivers",
-        (
-            "ycsbpy.drivers.base", "ycsbpy.drivers.catalog", "ycsbpy.drivers.data_limits", "ycsbpy.drivers.memory",
-            "ycsbpy.testing.faulty",
-        ),
-    ),
-    ("Reports", ("ycsbpy.report.document",)),
-    (
-        "Clusters",
-        (
-            "ycsbpy.cluster.playground", "ycsbpy.cluster.topology", "ycsbpy.observe.snapshot", "ycsbpy.observe.health",
-            "ycsbpy.observe.verification", "ycsbpy.commands.walk",
-        ),
-    ),
-    ("Configuration", ("ycsbpy.config.config", "ycsbpy.config.property_class:Property")),
-    ("Errors", ("ycsbpy.errors",)),
-)  # fmt: skip
-"""Titles and modules. ``module:name`` includes only one name."""
-WIDTH = 100
+_OTHER_TYPES_PAGE = ApiPage(
+    "other-types.md",
+    "Other types",
+    "These types appear in signatures. Use the values that you get, but do not import or create the types, because "
+    "their modules and their other members can change.",
+    (),
+)
+_MAX_SIGNATURE_WIDTH = 76
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-def page() -> str:
-    """The page, as Markdown."""
-    parts, shown = [HEAD], list[tuple[str, ast.ClassDef | Function]]()
-    for title, modules in SECTIONS:
-        parts.append(f"## {title}\n")
-        for module in modules:
-            parts += _module(module, shown)
-    return "\n".join([*parts, OTHERS, *_other_types(shown)])
+def pages() -> dict[str, str]:
+    """Return the Markdown of the index and of each page, by path within ``docs/``."""
+    documented = list[tuple[str, ast.ClassDef | Function]]()
+    sections = {page: list(_page_sections(page, documented)) for page in (*TASK_PAGES, COMPATIBILITY_PAGE)}
+    sections[_OTHER_TYPES_PAGE] = _other_types(documented)
+    texts = {"api.md": _INDEX_HEADER}
+    for page in (*TASK_PAGES, _OTHER_TYPES_PAGE, COMPATIBILITY_PAGE):
+        texts["api.md"] += f"| [{page.title}](api/{page.file}) | {page.summary} |\n"
+        texts[f"api/{page.file}"] = "\n".join([f"# {page.title}\n", f"{page.summary}\n", *sections[page]])
+    return texts
 
 
-def _module(name: str, shown: list[tuple[str, ast.ClassDef | Function]]) -> Iterator[str]:
-    name, _, only = name.partition(":")
-    module, tree = import_module(name), tree_of(name)
-    if not only:
-        yield f"`{name}`: {ast.get_docstring(tree)}\n"
-    for node in tree.body:
-        if isinstance(node, ast.ClassDef | Function) and node.name in ([only] if only else module.__all__):
-            shown.append((name, node))
-            yield f"### {node.name}\n"
+def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Function]]) -> Iterator[str]:
+    """Yield the Markdown blocks of a page, and add its definitions to ``documented``."""
+    introduced = set()
+    for source in page.sources:
+        module, _, selected = source.partition(":")
+        tree = tree_of(module)
+        if module in page.sources and module == _public_module(module) and module not in introduced:
+            introduced.add(module)
+            yield f"---\n\n`{module}`: {ast.get_docstring(tree)}\n"
+        nodes = {node.name: node for node in tree.body if isinstance(node, ast.ClassDef | Function)}
+        remaining = _unselected_names(module)
+        for name in selected.split(",") if selected else [name for name in nodes if name in remaining]:
+            node, value = nodes[name], getattr(import_module(module), name)
+            documented.append((module, node))
+            yield f"## {name}\n"
+            if getattr(ycsbpy, name, None) is value:
+                yield f"`from ycsbpy import {name}`\n"
+            elif path := _public_module(module):
+                yield f"`from {path} import {name}`\n"
             if isinstance(node, ast.ClassDef):
-                yield from _class(_with_native_base(deepcopy(node), getattr(module, node.name), shown))
+                yield from _class(_with_native_base(deepcopy(node), value, documented))
             else:
                 yield from _function(node)
 
 
+def _public_module(module: str) -> str | None:
+    """Return the path by which users import a module's names, or ``None`` if they only receive its objects."""
+    if module == "ycsbpy.measure.count_types":
+        return "ycsbpy.measure.summary"
+    return module if any(module in page.sources for page in TASK_PAGES) else None
+
+
+def _unselected_names(module: str) -> set[str]:
+    """Return the public names of a module that no page selects explicitly."""
+    sources = [source.partition(":") for page in (*TASK_PAGES, COMPATIBILITY_PAGE) for source in page.sources]
+    selected = {name for path, _, names in sources if path == module for name in names.split(",")}
+    return set(getattr(import_module(module), "__all__", ())) - selected
+
+
 def _other_types(shown: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
-    """The types that the page names without having shown them, and those that their fields name."""
+    """Return a section for each undocumented type that a documented signature or field refers to, recursively."""
     known = {(module, node.name) for module, node in shown}
     wanted = [(module, name) for module, node in shown for one in _annotations(node) for name in names_in(one)]
     texts = []
@@ -128,12 +114,12 @@ def _other_types(shown: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
             text = value.value if isinstance(value, ast.Constant) else ast.unparse(value)
             lines, named = [f"`{text!s}`\n"], [value]
         wanted += [(found.module, each) for one in named for each in names_in(one)]
-        texts.append("\n".join([f"### {name}\n", *lines]))
+        texts.append("\n".join([f"## {name}\n", *lines]))
     return sorted(texts)
 
 
 def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
-    """Those of a function, or of the public members and the bases of a class."""
+    """Yield the type annotations of a function, or the bases and the public members' annotations of a class."""
     if isinstance(node, ast.ClassDef):
         yield from node.bases
         for member in node.body:
@@ -165,7 +151,7 @@ def _function(node: Function) -> Iterator[str]:
 
 def _class(node: ast.ClassDef) -> Iterator[str]:
     bases = f"({', '.join(map(ast.unparse, node.bases))})" if node.bases else ""
-    yield f"`class {node.name}{bases}`\n"
+    yield f"```python\nclass {node.name}{bases}\n```\n"
     yield f"{ast.get_docstring(node) or ''}\n"
     members = list(_members(node.body))
     if members:
@@ -182,7 +168,7 @@ def _members(body: Iterable[ast.stmt]) -> Iterator[str]:
             if isinstance(following, ast.Expr) and isinstance(following.value, ast.Constant):
                 text = str(following.value.value)
             shown = ast.unparse(node)
-        elif isinstance(node, Function):
+        elif isinstance(node, Function) and "overload" not in map(ast.unparse, node.decorator_list):
             text = ast.get_docstring(node)
             is_property = any(ast.unparse(decorator) == "property" for decorator in node.decorator_list)
             returns = ast.unparse(node.returns) if node.returns else "None"
@@ -194,12 +180,12 @@ def _members(body: Iterable[ast.stmt]) -> Iterator[str]:
 
 
 def _signature(node: Function) -> str:
-    """The signature on one line, or with one parameter per line if it is too long."""
+    """Format a signature on one line, or with one parameter per line if it is too long."""
     kind = "async def" if isinstance(node, ast.AsyncFunctionDef) else "def"
     returns = f" -> {ast.unparse(node.returns)}" if node.returns else ""
     arguments = ast.unparse(node.args)
     line = f"{kind} {node.name}({arguments}){returns}"
-    if len(line) <= WIDTH:
+    if len(line) <= _MAX_SIGNATURE_WIDTH:
         return line
     return f"{kind} {node.name}(\n    {_one_a_line(arguments)},\n){returns}"
 

@@ -1,4 +1,4 @@
-"""Finds the definitions of the types that signatures name, so that the reference can show those that it lacks."""
+"""Finds the definitions of the types that appear in signatures, for the API reference."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ class Definition(NamedTuple):
 
 @cache
 def tree_of(module: str) -> ast.Module:
-    """The source of a module; for a compiled one, its stub."""
+    """Parse the source of a module, or the stub of a compiled module."""
     file = Path(str(import_module(module).__file__))
     stub = file.with_name(f"{file.name.partition('.')[0]}.pyi")
     return ast.parse((stub if stub.exists() else file).read_text(encoding="utf-8"))
 
 
 def names_in(annotation: ast.expr | None) -> Iterator[str]:
-    """The names in an annotation, also if it is quoted."""
+    """Yield the names in a type annotation, which may be a quoted string."""
     for node in ast.walk(annotation) if annotation is not None else ():
         if isinstance(node, ast.Name):
             yield node.id
@@ -39,7 +39,7 @@ def names_in(annotation: ast.expr | None) -> Iterator[str]:
 
 
 def definition_of(module: str, name: str) -> Definition | None:
-    """What a name in a module stands for; ``None`` if ycsbpy does not define it."""
+    """Follow a module's imports to the definition of a name. Return ``None`` if ycsbpy does not define the name."""
     for node in _statements(tree_of(module).body):
         if isinstance(node, ast.ClassDef) and node.name == name:
             return Definition(module, node)

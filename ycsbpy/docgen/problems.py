@@ -32,7 +32,7 @@ _EXIT_CODES = {
     "5 with `--fail-inconclusive`, otherwise 0": "inconclusive",
     "0, or 1 if no rate could be tested": "this_client_is_the_limit",
 }
-"""The kinds that can fail a command. All others are warnings."""
+"""The kinds of problem that can fail a command, by exit code. All other kinds are warnings."""
 _PAGES = {
     "capacity.md#troubleshooting": "this_client_is_the_limit not_held rare_stalls wide_interval",
     "coming-from-go-ycsb.md#keep-your-existing-scripts": "write_conflicts",
@@ -60,11 +60,11 @@ _PAGES = {
     "why.md#when-the-server-stops-responding": "no_answers",
     "why.md#durability": "unequal_writes unequal_servers",
 }
-"""Where the manual says more about a kind."""
+"""The kinds of problem that each section of the manual explains."""
 
 
 def page() -> str:
-    """The page in Markdown. Raises ``KeyError`` if a table above names a kind that does not exist."""
+    """Return the page as Markdown. Raises ``KeyError`` if a table above names a kind that does not exist."""
     exit_codes, links = _by_kind(_EXIT_CODES), _by_kind(_PAGES)
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]

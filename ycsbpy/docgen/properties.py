@@ -30,7 +30,7 @@ __all__ = ["GENERATED", "main", "properties_page", "workload_template"]
 
 _WIDTH = 100
 _LEFT_UNSET = ("giveupafter", "core_workload_insertion_retry")
-"""Setting these, even to their defaults, changes how a load handles an outage."""
+"""Properties that the template leaves unset, because even their defaults change how a load handles an outage."""
 _TEMPLATE_HEAD = """\
 The properties of workloads and of TiKV, with their defaults and meanings. Copy the ones that you need,
 or use this file and override some of them: ycsbpy run -P workload_template -p recordcount=1000 ...
