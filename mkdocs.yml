@@ -40,18 +40,28 @@ nav:
       - YCSB (Java): coming-from-ycsb.md
       - pgbench, memtier_benchmark: coming-from-pgbench.md
   - Run a benchmark:
-      - Databases and connections: databases.md
-      - TiDB: tidb.md
+      - A first benchmark: databases.md
+      - Connection settings: connections.md
+      - Failures and failover: failover.md
       - Load and drop tables: tables.md
       - Target rates and SLOs: load.md
       - Multiple cores and machines: machines.md
       - Kubernetes: kubernetes.md
       - Configuration: commandline.md
       - Security: security.md
+  - Databases:
+      - MySQL and PostgreSQL: mysql-and-postgresql.md
+      - TiDB: tidb.md
+      - Redis: redis.md
+      - etcd: etcd.md
+      - MongoDB: mongodb.md
   - Workloads:
       - Choose a workload: workloads.md
       - Scenarios in Python: scenarios.md
-      - Custom SQL and commands: own-statements.md
+      - Custom SQL: own-statements.md
+      - Schemas and bulk loading: sql-loading.md
+      - Redis and MongoDB commands: custom-commands.md
+      - Table ownership: table-ownership.md
       - Key-value API: keys.md
       - Trace replay: traces.md
   - Results:

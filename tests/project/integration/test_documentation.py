@@ -86,7 +86,10 @@ PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM
 """Stands for ``pgbench -i``."""
 
 ELSEWHERE = {
-    "docs/databases.md": "it needs database servers; tests/databases starts them",
+    **dict.fromkeys(
+        ("docs/databases.md", "docs/connections.md", "docs/redis.md", "docs/etcd.md", "docs/mongodb.md"),
+        "it needs database servers; tests/databases starts them",
+    ),
     "docs/scenarios.md": "test_sql_models.py runs the lesson",
     "docs/keys.md": "test_scenario_commands.py runs its commands",
     "docs/coming-from-go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",

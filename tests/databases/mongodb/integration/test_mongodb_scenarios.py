@@ -15,7 +15,7 @@ from ycsbpy.errors import NotSupportedError, UsageError
 
 pymongo = pytest.importorskip("pymongo")
 
-MANUAL = Path(__file__).parents[4] / "docs" / "own-statements.md"
+MANUAL = Path(__file__).parents[4] / "docs" / "custom-commands.md"
 
 
 @pytest.fixture(scope="module")
