@@ -136,7 +136,7 @@ class RawAccess(Access):
 
 
 class TxnAccess(AutoCommit):
-    """The calls and transactions on one table of transactional data."""
+    """Key-value access to one table through TiKV's transactional API."""
 
     def __init__(
         self,
@@ -147,7 +147,7 @@ class TxnAccess(AutoCommit):
         read_timestamps: bool,
         conflicts: Container[str] = CONFLICTS,
     ) -> None:
-        """``conflicts`` are the errors after which a transaction can be repeated."""
+        """``conflicts`` names the errors after which a transaction can be retried."""
         super().__init__(seconds)
         self.table = _Table(table)
         self.conflicts = conflicts
@@ -166,7 +166,7 @@ class TxnAccess(AutoCommit):
 
 
 class _Transaction(Transaction):
-    """A transaction on one table. The first call begins the library's transaction, which gets one call at a time."""
+    """A transaction on one table. Begins the library's transaction on first use, and passes it one call at a time."""
 
     def __init__(self, access: TxnAccess, *, is_pessimistic: bool = False, is_latest: bool = False) -> None:
         self._access = access
@@ -265,8 +265,11 @@ async def _answer(call: Awaitable[Answer], *, write: bool = False) -> Answer:
 
 
 async def _write_all(call: Awaitable[None]) -> None:
-    """Wait for a write of several keys. The keys may be in several Regions, and the error is that of one Region. So the
-    call is ``FAILED`` only if all Regions refuse it."""
+    """Await a raw write of several keys, and convert its error.
+
+    The keys may span Regions, but the error comes from only one. So the write is ``FAILED`` only after an error that
+    every Region would return.
+    """
     try:
         await call
     except CallFailed as error:

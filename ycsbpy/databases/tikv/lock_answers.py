@@ -1,4 +1,4 @@
-"""Passes the native engine's questions about transactions to a ``LockResolver``, and its answers back to the engine."""
+"""Forwards the native engine's lock resolution requests to a ``LockResolver``, and returns the results."""
 
 from __future__ import annotations
 
@@ -25,21 +25,21 @@ Ticket = tuple[int, int, int, int]
 
 
 class LockAnswers:
-    """Answers the questions of one engine until its phase is over. It closes the resolver at the end."""
+    """A thread that serves one engine's lock resolution requests until the phase ends. Owns the resolver."""
 
     def __init__(self, engine: Engine, resolver: LockResolver, seconds: float) -> None:
-        """``seconds`` is the time limit to find out whether a transaction was committed."""
+        """``seconds`` is the timeout for determining whether a transaction was committed."""
         self._engine = engine
         self._resolver = resolver
         self._seconds = seconds
         self._thread = threading.Thread(target=self._ask_all, name="ycsbpy-locks", daemon=True)
 
     def start(self) -> None:
-        """Call this after the engine has started."""
+        """Start the thread. The engine must already be running."""
         self._thread.start()
 
     def close(self) -> None:
-        """End all running calls, and wait until the thread ends. The engine must have stopped."""
+        """Cancel all pending requests and join the thread. The engine must have stopped."""
         self._resolver.close()
         if self._thread.is_alive():
             self._thread.join()
@@ -80,7 +80,7 @@ class LockAnswers:
 
     @contextmanager
     def _reporting_failures(self, ticket: Ticket) -> Iterator[None]:
-        """Tell the engine if the block fails. Otherwise the operation would wait for its whole time limit."""
+        """Report any exception in the block to the engine, so that the operation does not wait for its timeout."""
         try:
             yield
         except Exception as error:  # noqa: BLE001

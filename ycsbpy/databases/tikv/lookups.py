@@ -1,6 +1,6 @@
-"""Asks PD for the Regions, leaders and store addresses that the native engine needs, and for PD's own leader.
+"""Queries PD on behalf of the native engine for Regions, their leaders, store addresses and PD's own leader.
 
-The engine lists what it needs (``Engine.questions``), and parses the Regions in PD's answers itself.
+The engine lists the lookups that it needs (``Engine.questions``), and parses PD's Region responses itself.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _ASK_NS = 200_000_000
 
 
 class Lookups:
-    """Answers the questions of one engine. It closes the directory at the end."""
+    """A thread that performs the PD lookups of one native engine. Owns the directory."""
 
     def __init__(self, engine: Engine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
         self._needs_timestamps = needs_timestamps
@@ -31,12 +31,11 @@ class Lookups:
         self._thread = threading.Thread(target=self._answer_questions, name="ycsbpy-lookups", daemon=True)
 
     def load(self, start: bytes, end: bytes) -> None:
-        """Load all Regions between two keys and the addresses of their leaders. If PD does not answer, the engine asks
-        again later."""
+        """Preload the Regions of a key range and their leaders' addresses. If PD fails, the engine retries later."""
         self._learn([(start, end)], [], is_pd_wanted=self._needs_timestamps)
 
     def start(self) -> None:
-        """Answer questions until the engine stops. Call this after the engine has started."""
+        """Start serving lookups until the engine stops. The engine must already be running."""
         self._thread.start()
 
     def cancel(self) -> None:
@@ -56,7 +55,7 @@ class Lookups:
                 self._engine.answered(self._learn(ranges, stores, is_pd_wanted=is_pd_wanted))
 
     def _learn(self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, is_pd_wanted: bool) -> str:
-        """Ask PD and pass the answers to the engine. Return the error, or an empty string."""
+        """Query PD and pass the responses to the engine. Return the error message, or an empty string."""
         try:
             if is_pd_wanted:
                 self._engine.set_pd_leader(*self._directory.find_leader_again())

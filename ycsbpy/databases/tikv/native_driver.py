@@ -1,7 +1,7 @@
-"""The native driver. It runs whole phases in ``ext/tikv/worker``, without the GIL.
+"""The native TiKV driver, which runs whole phases in ``ext/tikv/worker``, without the GIL.
 
-For scenarios and other workloads that need each result, a thread of the engine serves single calls (``call_engine``).
-The client in pure Python, which this driver extends, only opens the cluster and answers rare questions about locks.
+For scenarios and other workloads that need each result, an engine thread serves single calls (``call_engine``). This
+driver extends the pure Python driver, but uses it only to open the cluster and to resolve the occasional lock.
 """
 
 from __future__ import annotations
@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 __all__ = ["TikvNativeDriver"]
 
 _CLIENTS_PER_STORE = 8
-"""How many clients each thread has for each store, if the engine chooses the number of threads. With fewer, messages
-carry few commands, and an operation needs several times as much CPU."""
+"""The clients per thread and store that the engine aims for when it chooses the thread count. With fewer, batches are
+small, and an operation needs several times as much CPU."""
 
 
 class _TikvPath(NativePath):
@@ -143,7 +143,8 @@ class TikvNativeDriver(TikvPythonDriver):
 
     @property
     def caller(self) -> Caller:
-        """Raises ``DriverError`` if the driver is not open."""
+        """The queue through which Python sends calls to the engine. Raises ``DriverError`` if the driver is not
+        open."""
         if self._caller is None:
             from ycsbpy._native.calls import Caller
 
@@ -154,7 +155,7 @@ class TikvNativeDriver(TikvPythonDriver):
         return self._caller
 
     async def serve_with(self, engine: NativeEngine) -> None:
-        """Let this engine serve the ``caller`` from now on."""
+        """Send future calls from Python to ``engine``, and close the previous engine."""
         before, self._serving = self._serving, CallEngine(engine, self.caller)
         if before is not None:
             await before.close()

@@ -1,9 +1,9 @@
-"""Calls to the PD of a cluster, through grpcio and from any thread.
+"""A thread-safe gRPC client for PD, TiKV's placement driver.
 
-One ``PdClient`` serves all parts of a job. It looks up PD's leader again when the leader changes. Each user has its own
-``Calls``, so that one of them can cancel its calls while the others go on.
+One ``PdClient`` serves all components of a job, and follows changes of PD's leader. Each component has its own
+``Calls``, so that it can cancel its calls without affecting the others.
 
-Raises ``ClusterError`` with a message of one line if PD cannot be reached or has no cluster.
+Calls raise ``ClusterError`` with a one-line message if PD is unreachable or has no cluster.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ _CLOSED = "the connection to PD has been closed"
 
 
 class PdAnswerError(ClusterError):
-    """PD answered with an error. ``name`` is its type in ``pdpb.ErrorType``."""
+    """PD responded with an error. ``name`` is the error's type in ``pdpb.ErrorType``."""
 
     def __init__(self, method: str, name: str, message: str) -> None:
         super().__init__(f"PD responded to {method} with {name}: {message}")
@@ -61,11 +61,11 @@ class PdAnswerError(ClusterError):
 
 
 class UnimplementedError(ClusterError):
-    """PD is too old for a call."""
+    """This version of PD does not implement the called method."""
 
 
 class Unread:
-    """An answer of which only the header is parsed."""
+    """A PD response of which only the header is parsed."""
 
     def __init__(self, data: bytes) -> None:
         self.header = pdpb.BootstrapResponse.FromString(data).header  # this message has only a header
@@ -77,7 +77,7 @@ class Unread:
 
 
 class Calls:
-    """The running calls of one user of a client."""
+    """A group of in-flight PD calls that can be cancelled together."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -85,7 +85,7 @@ class Calls:
         self._is_cancelled = False
 
     def cancel(self) -> None:
-        """End all running calls and refuse later ones. They raise ``ClusterError``."""
+        """Make all running and future calls of this group raise ``ClusterError``."""
         with self._lock:
             self._is_cancelled = True
             running = list(self._running)
@@ -93,7 +93,7 @@ class Calls:
             call.cancel()
 
     def result(self, begin: Callable[[], Any]) -> Any:
-        """Begin a call, which returns a ``grpc.Future``, and wait for its result."""
+        """Start a call with ``begin``, which returns a ``grpc.Future``, and wait for the result."""
         with self._lock:
             if self._is_cancelled:
                 raise ClusterError(_CLOSED)
@@ -162,7 +162,7 @@ class PdClient:
         raise AssertionError
 
     def find_leader(self, calls: Calls) -> str:
-        """The address of PD's leader."""
+        """Return the address of PD's leader, querying the members if it is not cached."""
         with self._lock:
             leader, endpoints = self._leader, list(self._endpoints)
         if leader:
@@ -185,13 +185,13 @@ class PdClient:
                 self.cluster_id = answer.header.cluster_id
                 self._leader = _address(answer.leader.client_urls[0])
                 known = [_address(url) for member in answer.members for url in member.client_urls]
-                # Next time, ask the member that answered first, because each member that does not answer costs time.
+                # Try the responsive member first next time, because each unresponsive one costs time.
                 self._endpoints = list(dict.fromkeys([endpoint, *endpoints, *known]))
                 return self._leader
         raise ClusterError(f"no PD responds at {', '.join(endpoints)}: {'; '.join(problems)}")
 
     def forget_leader(self) -> None:
-        """Look up the leader again at the next call, because it did not answer."""
+        """Clear the cached PD leader, so that the next call looks it up again."""
         with self._lock:
             self._leader = ""
 
@@ -235,14 +235,14 @@ class PdClient:
 
 
 def credentials(settings: TikvSettings) -> grpc.ChannelCredentials | None:
-    """TLS credentials for gRPC; ``None`` without TLS. Raises ``DriverError`` if a file cannot be read."""
+    """Return gRPC's TLS credentials, or ``None`` without TLS. Raises ``DriverError`` if a file cannot be read."""
     if settings.ca is None:
         return None
     return grpc.ssl_channel_credentials(read_pem(settings.ca), read_pem(settings.key), read_pem(settings.cert))
 
 
 def read_pem(path: Path | None) -> bytes | None:
-    """The content of a file; ``None`` without a path. Raises ``DriverError`` if the file cannot be read."""
+    """Read a PEM file, or return ``None`` without a path. Raises ``DriverError`` if the file cannot be read."""
     if path is None:
         return None
     try:

@@ -36,14 +36,14 @@ lookups of Regions."""
 _PROBE_S = 1.0
 _CONCURRENT_CALLS = 32
 _PAGE = 1024
-"""The maximum number of Regions in one answer."""
+"""The maximum number of Regions in one response from PD."""
 _FEW = 16
-"""If PD does not accept several ranges in one call, up to this number of ranges are queried one by one. For more, one
-query covers everything from the first range to the last."""
+"""The maximum number of ranges to query one by one if PD lacks ``BatchScanRegions``. With more, a single query spans
+all ranges."""
 _RETRIES = 8
-"""How often PD repeats a split that fails, with growing pauses."""
+"""The number of times that PD retries a failed split, with backoff."""
 _SCATTER_GROUP = "ycsbpy"
-"""PD distributes the Regions of a group evenly, independently of other Regions."""
+"""The name of the scatter group. PD distributes a group's Regions evenly, independently of other Regions."""
 _LOCAL = ("127.", "localhost:", "[::1]:")
 _TOMBSTONE = 2
 _REMOVED = 3
@@ -58,7 +58,7 @@ class Peer(NamedTuple):
 
 
 class RegionRoute(NamedTuple):
-    """What a client needs to send a request to a Region. An empty ``end`` is the end of all keys."""
+    """The routing information for a Region. An empty ``end`` means no upper bound."""
 
     id: int
     start: bytes
@@ -67,7 +67,7 @@ class RegionRoute(NamedTuple):
     version: int
     peers: list[Peer]
     leader_id: int
-    """The id of the peer that leads."""
+    """The peer ID of the Region's leader."""
     addresses: dict[int, str]
     """The address of each store that has one of the peers."""
 
@@ -77,7 +77,7 @@ class RegionRoute(NamedTuple):
 
 
 class Disk(NamedTuple):
-    """The space of a store at its last heartbeat, in bytes. ``sharers`` stores use this same space."""
+    """A store's disk space at its last heartbeat, in bytes. ``sharers`` is the number of stores on the same disk."""
 
     store: int
     capacity: int
@@ -93,15 +93,14 @@ class _CachedAddress(NamedTuple):
 
 
 class PdDirectory:
-    """What PD knows about Regions and stores. Its methods may be called from any thread. Keys are those of requests,
-    see ``KeyCodec``.
+    """Looks up Regions and stores in PD. Thread-safe. Keys include the keyspace prefix (see ``KeyCodec``).
 
-    Raises ``ClusterError`` with a message of one line if PD cannot be reached or has no cluster, ``DriverError`` if a
-    certificate cannot be read, and ``PropertyError`` if the cluster excludes transactions.
+    Raises ``ClusterError`` with a one-line message if PD is unreachable or has no cluster, ``DriverError`` if a
+    certificate cannot be read, and ``PropertyError`` if the cluster cannot run transactions.
     """
 
     def __init__(self, settings: TikvSettings, codec: KeyCodec | None = None, client: PdClient | None = None) -> None:
-        """Without a ``client``, the directory has its own."""
+        """If ``client`` is omitted, the directory creates and owns a ``PdClient``."""
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
         self._is_own_client = client is None
@@ -111,8 +110,7 @@ class PdDirectory:
         self._stores: dict[int, _CachedAddress] = {}
 
     def close(self) -> None:
-        """End the running calls of this directory and refuse later ones. They raise ``ClusterError``. A client that was
-        passed stays open."""
+        """Make this directory's running and future calls raise ``ClusterError``. A shared PD client stays open."""
         self._calls.cancel()
         if self._is_own_client:
             self.client.close()
@@ -122,14 +120,14 @@ class PdDirectory:
         self._call("GetMembers", pdpb.GetMembersRequest(), pdpb.GetMembersResponse)
 
     def find_leader_again(self) -> tuple[str, int]:
-        """Ask the members of PD who the leader is, although it was known. Return its address and the cluster's id."""
+        """Look up PD's leader, bypassing the cache. Return its address and the cluster ID."""
         self.client.forget_leader()
         return self.client.find_leader(self._calls), self.client.cluster_id
 
     # ---- lookups
 
     def region(self, key: bytes) -> RegionRoute | None:
-        """The Region that holds a key, with a leader that can be reached; ``None`` while there is no such leader."""
+        """Return the Region that holds a key, or ``None`` while the Region has no leader with a known address."""
         request = pdpb.GetRegionRequest(region_key=self._codec.to_pd(key))
         answer = self._call("GetRegion", request, pdpb.GetRegionResponse)
         if not answer.HasField("region") or not answer.leader.id:
@@ -137,7 +135,7 @@ class PdDirectory:
         return self._route_to(answer.region, answer.leader, self.address)
 
     def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
-        """The first page of the Regions in a key range, without those whose leader is unknown."""
+        """Return the first page of Regions in a key range, skipping those whose leader is unknown."""
         to_pd = self._codec.to_pd
         request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_PAGE)
         page = self._call("ScanRegions", request, pdpb.ScanRegionsResponse).regions
@@ -146,8 +144,10 @@ class PdDirectory:
         return [route for route in routes if route is not None]
 
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
-        """Query PD for the Regions of sorted key ranges, and pass each answer to ``learn`` (see ``Engine.learn``). The
-        answers are not parsed in Python, because that would take seconds for 100,000 Regions."""
+        """Query PD for the Regions of sorted key ranges, and pass each serialised response to ``learn``.
+
+        Parsing is left to ``Engine.learn``, because Python would take seconds for 100,000 Regions.
+        """
         bounds = [(start and self._codec.to_pd(start), end and self._codec.to_pd(end)) for start, end in ranges]
         if len(bounds) > 1:
             try:
@@ -177,22 +177,22 @@ class PdDirectory:
                 return
 
     def bounds(self, start: bytes, count: int) -> list[tuple[bytes, bytes]]:
-        """The bounds of up to ``count`` Regions from that of ``start`` on. All keys have the form in which PD has
-        them."""
+        """Return the bounds of up to ``count`` Regions, beginning at ``start``. All keys are in PD's encoding."""
         answer = self._call(
             "ScanRegions", pdpb.ScanRegionsRequest(start_key=start, limit=count), pdpb.ScanRegionsResponse
         )
         return [(each.region.start_key, each.region.end_key) for each in answer.regions]
 
     def gc_safe_point(self) -> int:
-        """The timestamp up to which old versions may be deleted; 0 if nobody has ever set it."""
+        """Return the timestamp up to which old versions may be deleted, or 0 if it was never set."""
         return self._call("GetGCSafePoint", pdpb.GetGCSafePointRequest(), pdpb.GetGCSafePointResponse).safe_point
 
     def disks(self) -> list[Disk]:
-        """The space of the stores that have reported it, except those that are being removed.
+        """Return the disk space of each store that has reported it and is not being removed.
 
-        Stores on this machine with the same capacity share a disk, unless that is their setting ``capacity``. Then all
-        that they do not use themselves is available."""
+        Local stores with equal capacity are assumed to share a disk. The exception is a store with a configured
+        ``capacity``, recognisable because its used and available space add up to that capacity.
+        """
         disks, local, stores = [], {}, self.stores()
         with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
             all_stats = list(pool.map(lambda store: self._store(store.id).stats, stores))
@@ -205,7 +205,7 @@ class PdDirectory:
         return [disk._replace(sharers=sharers[disk.capacity]) if disk.store in local else disk for disk in disks]
 
     def keyspace(self, name: str) -> int:
-        """The number of an enabled keyspace. Raises ``ClusterError`` if there is no keyspace of that name."""
+        """Return the ID of a keyspace. Raises ``ClusterError`` if it does not exist or is not enabled."""
         request = keyspacepb.LoadKeyspaceRequest(name=name)
         try:
             answer = self.client.call(
@@ -221,21 +221,23 @@ class PdDirectory:
         return answer.keyspace.id
 
     def stores(self) -> Sequence[metapb.Store]:
-        """All TiKV stores that have not been removed. TiFlash stores get no operations."""
+        """Return all TiKV stores that have not been removed. TiFlash stores get no operations, and are excluded."""
         request = pdpb.GetAllStoresRequest(exclude_tombstone_stores=True)
         stores = self._call("GetAllStores", request, pdpb.GetAllStoresResponse).stores
         return [store for store in stores if not any(map(_is_tiflash, store.labels))]
 
     def unreachable_stores(self) -> list[tuple[int, str]]:
-        """The stores that accept no connection, by id and address."""
+        """Return the ID and address of each store that does not accept connections."""
         stores = self.stores()
         with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
             reachable = list(pool.map(_takes_connections, (store.address for store in stores)))
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
     def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
-        """The store that leads the Region of a key, if enough other voters accept connections to elect another one;
-        otherwise 0. With ``must_be_gone``, the leader itself must accept none."""
+        """Return the store that leads a key's Region if a quorum of other voters is reachable, otherwise 0.
+
+        With ``must_be_gone``, the leader itself must also be unreachable.
+        """
         region = self.region(key)
         if region is None:
             return 0
@@ -247,7 +249,7 @@ class PdDirectory:
         return leader
 
     def address(self, store_id: int) -> str:
-        """The address of a store; empty if it was removed or PD does not know it."""
+        """Return a store's address, or an empty string if the store is removed or unknown."""
         now = time.monotonic()
         with self._lock:
             known = self._stores.get(store_id)
@@ -268,7 +270,7 @@ class PdDirectory:
         return self._call("GetStore", pdpb.GetStoreRequest(store_id=store_id), pdpb.GetStoreResponse)
 
     def forget_stores(self) -> None:
-        """Query PD again for addresses, because one of them was wrong."""
+        """Clear the cache of store addresses."""
         with self._lock:
             self._stores.clear()
 
@@ -281,8 +283,11 @@ class PdDirectory:
         self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
 
     def scatter_regions(self, regions: Sequence[int], seconds: float) -> Sequence[int]:
-        """Ask PD to distribute Regions and their leaders over the stores. PD continues after it has answered. Return
-        those that it has refused. Its own retries would be useless: they see each Region as it was at the first try."""
+        """Request that PD spread Regions and their leaders over the stores. Return the IDs of the rejected Regions.
+
+        PD continues in the background. PD's own retries are not used, because they see each Region's state from the
+        first attempt.
+        """
         request = pdpb.ScatterRegionRequest(regions_id=regions, group=_SCATTER_GROUP)
         answer = self._call("ScatterRegion", request, pdpb.ScatterRegionResponse, seconds=seconds)
         if answer.finished_percentage == 100:
@@ -290,7 +295,7 @@ class PdDirectory:
         return answer.failed_regions_id or regions  # old versions do not name them
 
     def changing(self, regions: Sequence[int]) -> list[int]:
-        """Those of the Regions that PD is still moving."""
+        """Return the IDs in ``regions`` for which a PD operator is still running."""
         with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
             return list(compress(regions, pool.map(self._is_changing, regions)))
 

@@ -36,15 +36,17 @@ _SCATTER_RETRIES = 6
 
 
 def check_pre_split(workload: Workload, driver: type[DriverBase]) -> None:
-    """Raise ``NotSupportedError`` for a workload or a driver with which no table can be split."""
+    """Raise ``NotSupportedError`` if the workload or the driver does not support pre-splitting."""
     if not issubclass(driver, TikvPythonDriver):
         raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")
     check_load_keys(workload)
 
 
 async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) -> str:
-    """Split the table of a workload, and return one line about the result. With 0 ``regions``, the number depends on
-    the records and the stores."""
+    """Split a workload's table into Regions, and return a one-line summary.
+
+    If ``regions`` is 0, the count is chosen from the numbers of records and stores.
+    """
     pd = PdHttp(driver.settings.pd, tls=driver.settings.tls_files)
     directory = driver.directory()
 
@@ -66,7 +68,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
 
 
 def _locate(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[tuple[bytes, RegionRoute | None]]:
-    """Each key with its Region, or with ``None`` while that has no leader. The Regions are read in pages."""
+    """Yield each key with its Region, or with ``None`` if the Region has no leader. Regions are fetched in pages."""
     page: deque[RegionRoute] = deque()
     for key in sorted(keys):
         while page and b"" < page[0].end <= key:
@@ -76,8 +78,10 @@ def _locate(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[tuple[byt
 
 
 def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]) -> int:
-    """Split Regions that lack replicas. ``SplitRegions`` would wait a minute for these, and then give up. Return at how
-    many boundaries a Region begins."""
+    """Split under-replicated Regions with PD operators, and return the number of boundaries that now exist.
+
+    ``SplitRegions`` would wait a minute for the missing replicas, and then give up.
+    """
     deadline, asked = time.monotonic() + _OPERATORS_S, set[int]()
     while True:
         missing = defaultdict(list)
@@ -101,10 +105,10 @@ def split_and_scatter(
     seconds: float = SCATTER_S,
     sleep: Callable[[float], object] = time.sleep,
 ) -> str:
-    """Split at the boundaries and let PD distribute the Regions. Wait until PD has finished, at most ``seconds``.
+    """Split Regions at the boundaries, and wait up to ``seconds`` for PD to scatter them.
 
-    The keys are those of requests. Return one line about the result, also if it is incomplete, because a load works
-    with any distribution. Raises ``ClusterError`` if PD cannot be reached or refuses.
+    Keys include the keyspace prefix. Returns a one-line summary even if the result is incomplete, because a load works
+    with any distribution. Raises ``ClusterError`` if PD is unreachable or rejects the request.
     """
     deadline = time.monotonic() + seconds
     if missing := [key for key, region in _locate(directory, boundaries) if region is None or region.start != key]:

@@ -44,7 +44,7 @@ _PROBE_SECONDS = 3.0
 def new_calls(
     settings: TikvSettings, codec: KeyCodec, connections: int = 1, directory: PdDirectory | None = None
 ) -> RawCalls:
-    """A client of the cluster in ``settings``, not connected yet. It closes the directory at the end.
+    """Create an unconnected raw KV client, which takes ownership of ``directory``.
 
     Raises ``DriverError`` if a certificate cannot be read.
     """
@@ -59,8 +59,7 @@ def new_calls(
 
 
 async def check_table(settings: TikvSettings, table: str, client: PdClient | None = None) -> None:
-    """Raise ``PropertyError`` if the table has raw data although ``settings`` want transactions, or the other way
-    round. A ``client`` of PD that is passed stays open."""
+    """Raise ``PropertyError`` if the table has raw data in txn mode, or the reverse. ``client`` stays open."""
     if settings.apiversion != "V1" or settings.cf != "default":
         return
     calls = new_calls(settings, KeyCodec(), directory=PdDirectory(settings, KeyCodec(), client))
@@ -82,7 +81,7 @@ class TikvPythonDriver(TikvDriver):
         self._transactions: TxnClient | None = None
         self._pd: PdClient | None = None
         self.codec = KeyCodec(_API_VERSIONS[settings.apiversion], is_txn=settings.type == "txn")
-        """Its prefix contains the keyspace's number after ``open``."""
+        """The key codec. Its keyspace ID is set by ``open``."""
 
     def describe(self) -> Mapping[str, str]:
         facts = {**super().describe(), "client": f"ycsbpy {__version__}, Python"}
@@ -111,12 +110,12 @@ class TikvPythonDriver(TikvDriver):
         await check_table(self.settings, self._table, self._pd)
 
     def use_reserve(self) -> None:
-        """Let the transactions of this open driver write to disks that are almost full, as ``drop`` must."""
+        """Allow transactions to write to almost full disks, as ``drop`` requires. The driver must be open."""
         if self._transactions is not None:
             self._transactions.regions.may_use_reserve = True
 
     def lock_resolver(self) -> LockResolver:
-        """What answers the native engine's questions about transactions. The caller must close it."""
+        """Create a lock resolver for the native engine. The caller must close it."""
         return LockThread(self._new_transactions)
 
     async def _disconnect(self) -> None:
@@ -131,12 +130,12 @@ class TikvPythonDriver(TikvDriver):
             pd.close()
 
     def directory(self) -> PdDirectory:
-        """Create a directory for this driver's keys, on the connection of the driver. The caller must close it."""
+        """Create a ``PdDirectory`` that shares this driver's PD connection and key codec. The caller must close it."""
         return PdDirectory(self.settings, self.codec, self._pd)
 
     @property
     def calls(self) -> RawCalls:
-        """The client itself. Raises ``DriverError`` if the driver is not open."""
+        """The raw KV client. Raises ``DriverError`` if the driver is not open."""
         if self._calls is None:
             raise self._not_open()
         return self._calls

@@ -24,8 +24,10 @@ __all__ = ["CallFailed", "RawCalls"]
 
 
 class RawCalls(RegionCalls):
-    """A client for one cluster and one event loop. Keys do not include the keyspace's prefix. A ``deadline`` is a time
-    on the event loop's clock."""
+    """A client for TiKV's raw API, bound to one event loop.
+
+    Keys exclude the keyspace prefix. A ``deadline`` is a time on the event loop's clock.
+    """
 
     def __init__(
         self,
@@ -126,7 +128,8 @@ class RawCalls(RegionCalls):
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
-        """Write a value if the key has the expected one. Return whether it had, and the value before."""
+        """Write ``value`` if the current value is ``expected``. Return whether it was written, and the previous
+        value."""
         whole = self.codec.key(key)
         request = partial(
             kvrpcpb.RawCASRequest,
@@ -179,7 +182,8 @@ class RawCalls(RegionCalls):
         return self._ttl if ttl is None else ttl
 
     def _read(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:
-        """Raises ``CallFailed`` if the store could not read one of the records, for example from a damaged file."""
+        """Yield the keys and values of a response. Raises ``CallFailed`` if one was unreadable, as from a damaged
+        file."""
         for pair in pairs:
             if pair.HasField("error"):
                 raise CallFailed([store_failure(pair.error.abort or str(pair.error))])

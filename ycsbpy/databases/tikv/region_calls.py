@@ -1,11 +1,11 @@
-"""Calls to the stores that lead Regions: the cache of Regions, retries and connections, on grpcio.
+"""Sends gRPC requests to Region leaders, with a Region cache, retries and connection pooling.
 
-A call takes the Region of its key from a cache or asks PD for it. Reads are retried until their deadline. A write is
-retried only while every earlier attempt is known not to have been applied (``errors``). So an acknowledged write
-was applied once, and a write that ends in ``CallFailed`` may have been applied if one of its failures proves nothing.
+Reads are retried until their deadline. A write is retried only while every earlier attempt is known not to have been
+applied (``errors``). So an acknowledged write was applied once, and a write that ends in ``CallFailed`` may have been
+applied if one of its failures is inconclusive.
 
-If a store does not answer, PD is asked for new leaders. As soon as another store leads the Region, the attempt ends. A
-write waits longer, because it cannot be repeated, and a slow store still answers it.
+If a store does not respond, PD is polled for a new leader, and the attempt is abandoned once there is one. A write
+waits longer, because it cannot be retried, and a slow store may still respond.
 """
 
 from __future__ import annotations
@@ -45,27 +45,27 @@ __all__ = ["MOST_SCANNED", "Call", "CallFailed", "KeysSplitError", "RegionCalls"
 Answer = TypeVar("Answer", bound=Message)
 
 MOST_SCANNED = 10_240
-"""The most rows that one request asks for. For a transactional scan, a store allocates room for all of them at once,
-and ends if it cannot."""
+"""The maximum number of rows in one scan request. For a transactional scan, a store preallocates memory for all rows,
+and crashes if that fails."""
 
 _FIRST_PAUSE_S = 0.002
 _LONGEST_PAUSE_S = 0.5
 _BUSY = frozenset({"server_is_busy", "disk_full"})
 _BUSY_PAUSE_S = 0.1
 _LATE_S = 1.0
-"""PD is asked for a new leader after this time without an answer, and again after each further such time."""
+"""The interval at which PD is polled for a new leader while a response is overdue."""
 _WRITE_S = 4.0
-"""A write waits for its answer at least this long, even if another store leads the Region by now."""
+"""The minimum time that a write waits for its response, even if the Region has a new leader."""
 _SILENT = Failure("store_silent", Proof.NOTHING, "the store did not respond, and another one is now the leader")
 _GROUP = 512
 """The maximum number of keys in one request."""
 _GROUP_BYTES = 2**20
-"""The maximum size of a request with several keys. A write is one log entry, for which TiKV allows 8 MiB. That of a
-transaction has each key several times."""
+"""The maximum size of a multi-key request. A write is one Raft log entry, for which TiKV allows 8 MiB, and a
+transaction's entry contains each key several times."""
 
 
 class CallFailed(Exception):  # noqa: N818  it describes the outcome and need not be an error
-    """A call failed, also after retries. ``failures`` has the errors of all attempts, in order."""
+    """A TiKV call failed despite any retries. ``failures`` has the errors of all attempts, in order."""
 
     def __init__(self, failures: list[Failure]) -> None:
         super().__init__(failures[-1].name)
@@ -81,8 +81,11 @@ class KeysSplitError(Exception):
 
 
 class Call(Generic[Answer]):
-    """A call of one method of a store. ``request`` creates the message; its context is completed here. ``last`` is the
-    last key if there are several. A ``write`` is not repeated if it may have been applied."""
+    """One RPC to a TiKV store, with the failures of its attempts.
+
+    ``request`` builds the message, to which each attempt adds the Region context. ``last`` is the last key of a
+    multi-key request. A ``write`` is not retried if it may have been applied.
+    """
 
     def __init__(
         self,
@@ -95,13 +98,13 @@ class Call(Generic[Answer]):
     ) -> None:
         self.last = last
         self.below = b""
-        """For a reverse scan: it needs the Region with the last keys below this one."""
+        """The exclusive upper bound of a reverse scan, which goes to the Region just below this key."""
         self.method = method
         self.answer = answer
         self.request = request
         self.write = write
         self.failures: list[Failure] = []
-        """The errors of all attempts that failed, in order, also if a later one got an answer."""
+        """The errors of all failed attempts, in order, even if a later attempt succeeded."""
 
     @property
     def may_have_run(self) -> bool:
@@ -121,8 +124,10 @@ class _Attempt:
 
 
 class RegionCalls:
-    """Calls to one cluster on one event loop. Keys are those of requests (``KeyCodec.key``). A ``deadline`` is a time
-    on the event loop's clock."""
+    """Sends each request to the leader of its key's Region, with retries. Bound to one event loop.
+
+    Keys include the keyspace prefix (``KeyCodec.key``). A ``deadline`` is a time on the event loop's clock.
+    """
 
     def __init__(
         self, directory: PdDirectory, codec: KeyCodec, credentials: grpc.ChannelCredentials | None, connections: int = 1
@@ -130,7 +135,7 @@ class RegionCalls:
         """``connections`` is the number of connections to each store. Calls use them in turn."""
         self.codec = codec
         self.answers = 0
-        """The number of calls that were answered."""
+        """The number of calls that got a response."""
         self.may_use_reserve = False
         """Whether transactions may write to a store whose disk is almost full."""
         self._directory = directory
@@ -167,8 +172,10 @@ class RegionCalls:
         size: Callable[[bytes], int] = len,
         enough: int = _GROUP_BYTES,
     ) -> None:
-        """Run a call for groups of sorted keys in parallel. ``size`` gives the bytes of a key with its value. A group
-        ends when it has ``enough`` bytes, or before it gets too large. If its keys are in several Regions, it is split.
+        """Sort keys into groups that each lie in one Region, and run ``call`` on all groups concurrently.
+
+        ``size`` returns the bytes of a key with its value. A group ends when it reaches ``enough`` bytes, or before it
+        would exceed the request limits. A group that turns out to span Regions is split.
         """
 
         async def call_group(group: Sequence[bytes]) -> None:
@@ -202,7 +209,8 @@ class RegionCalls:
     async def run_scan(
         self, call: Call[Answer], start: bytes, end: bytes, deadline: float, *, reverse: bool
     ) -> tuple[Answer, tuple[bytes, bytes]]:
-        """Scan the first Region of a range, or the last one. Return the answer, and the range without that Region."""
+        """Scan the first Region of a range, or the last with ``reverse``. Return the response and the remaining
+        range."""
         if not reverse:
             answer, region = await self.run_with_region(call, start, deadline)
             return answer, (region.end or end, end)
@@ -212,7 +220,7 @@ class RegionCalls:
         return answer, (start, region.start)
 
     async def run_with_region(self, call: Call[Answer], key: bytes, deadline: float) -> tuple[Answer, RegionRoute]:
-        """Return the answer and the Region that gave it."""
+        """Send a call with retries. Return the response and the Region that served it."""
         loop = asyncio.get_running_loop()
         failures = call.failures
         pause = _FIRST_PAUSE_S
@@ -286,13 +294,13 @@ class RegionCalls:
         if answer.HasField("region_error"):
             return self._learn(key, region, answer.region_error)
         text = getattr(answer, "error", "")
-        if text and isinstance(text, str):  # transactional answers have a KeyError here, which the caller reads
+        if text and isinstance(text, str):  # transactional responses have a KeyError here, for the caller
             return store_failure(text)
         parsed: Answer = answer
         return parsed
 
     async def _answer(self, attempt: _Attempt) -> Any:
-        """Wait for the answer. Return ``None`` if there is none and another store leads the Region by now."""
+        """Await an attempt's response. Return ``None`` if the attempt was abandoned because the leader changed."""
         timer = asyncio.get_running_loop().call_later(_LATE_S, self._note_late, attempt)
         try:
             return await attempt.rpc
@@ -311,7 +319,7 @@ class RegionCalls:
             self._search = asyncio.create_task(self._find_new_leaders())
 
     async def _find_new_leaders(self) -> None:
-        """While there are late attempts, ask PD who leads their Regions, and give up those that another store leads."""
+        """Poll PD while attempts are overdue, and abandon those whose Region has a new leader."""
         loop = asyncio.get_running_loop()
         while self._late:
             asked = set()
@@ -330,8 +338,7 @@ class RegionCalls:
             await asyncio.sleep(_LATE_S)
 
     def _learn(self, key: bytes, region: RegionRoute, error: Any) -> Failure:
-        """Remove the Region from the cache. If the error names a new leader whose address is known, store that leader
-        instead."""
+        """Classify a Region error and update the cache: switch to the hinted leader if known, else evict the Region."""
         self._forget(key)
         if error.HasField("not_leader") and any(
             peer.id == error.not_leader.leader.id and peer.store in region.addresses for peer in region.peers
@@ -343,8 +350,10 @@ class RegionCalls:
     # ---- Regions
 
     async def divide(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes]]:
-        """Divide a key range at the ends of Regions, which are read in pages and cached. The parts cover the range
-        exactly once, also if Regions change meanwhile."""
+        """Split a key range at Region boundaries, caching the Regions on the way.
+
+        The parts cover the range exactly once, even if Regions change meanwhile.
+        """
         while start < end:
             page = await asyncio.to_thread(self._directory.regions, start, end)
             for region in page:
@@ -354,10 +363,9 @@ class RegionCalls:
                 start = part_end
 
     async def _locate(self, key: bytes) -> RegionRoute | None:
-        """Return the Region of a key, or ``None`` if PD knows no leader of it.
+        """Return the Region of a key, or ``None`` if the Region has no known leader.
 
-        Only one query to PD runs at a time. Other calls wait for its answer, because it is often the one that they
-        need.
+        Only one PD query runs at a time. Other calls wait for it, because they often need the same Region.
         """
         while (region := self._cached_region(key)) is None:
             is_first = self._lookup is None
@@ -415,7 +423,7 @@ class RegionCalls:
 
 
 def connect(address: str, credentials: grpc.ChannelCredentials | None) -> grpc.aio.Channel:
-    """Create a channel with a connection of its own."""
+    """Create a gRPC channel that does not share its connection with other channels."""
     if credentials is None:
         return grpc.aio.insecure_channel(address, CHANNEL_OPTIONS)
     return grpc.aio.secure_channel(address, credentials, CHANNEL_OPTIONS)

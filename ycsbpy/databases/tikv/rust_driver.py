@@ -113,10 +113,10 @@ _TEXTS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = t
         (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", Proof.ATTEMPT_DEAD)),
     )
 )  # fmt: skip
-"""The client's error texts. An error that is not listed proves nothing."""
+"""Patterns for classifying tikv-client's error messages. After an unlisted error, a write may have been applied."""
 
 _NOT_COMMITTED = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "txn_aborted"})
-"""Errors which prove that a transaction was not committed, also if earlier attempts were lost."""
+"""Errors which prove that a transaction was not committed, even if earlier responses were lost."""
 
 
 class TikvClientDriver(TikvDriver):
@@ -200,8 +200,10 @@ class TikvClientDriver(TikvDriver):
         return _Transaction(self, client, transaction, deadline, is_pessimistic=is_pessimistic)
 
     async def answer(self, call: Awaitable[Any], deadline: float, *, proofs: Container[str] = ()) -> Any:
-        """Wait for a call of the client. Raises ``CallFailed``. ``proofs`` are names of errors which prove that nothing
-        was written, whatever became of earlier attempts."""
+        """Await a tikv-client call until the deadline, and convert its errors to ``CallFailed``.
+
+        ``proofs`` names the errors which prove that nothing was written, regardless of earlier attempts.
+        """
         started = self._clock.now_ns()
         try:
             async with asyncio.timeout_at(deadline):
@@ -214,7 +216,7 @@ class TikvClientDriver(TikvDriver):
     async def scan_again(
         self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
     ) -> list[Pair]:
-        """Scan with ``raw_calls``, and let the client update its route."""
+        """Repeat a scan with ycsbpy's Python client, and make tikv-client refresh its stale route."""
         if self._scanner is None:
             self._scanner = new_calls(self.settings, KeyCodec())
         repeated, _ = await asyncio.gather(
@@ -249,7 +251,7 @@ async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only:
 
 
 class _Calls:
-    """The raw calls of tikv-client, in the form of a ``RawLibrary``."""
+    """Adapts tikv-client's raw API to the ``RawLibrary`` protocol."""
 
     def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver
@@ -307,7 +309,7 @@ class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the 
 
 
 class _Transaction:
-    """A transaction of tikv-client, in the form of a ``LibraryTransaction``."""
+    """Adapts a tikv-client transaction to the ``LibraryTransaction`` protocol."""
 
     def __init__(
         self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
@@ -396,7 +398,7 @@ def _roll_back_later(beginning: asyncio.Future[Any]) -> None:
 
 
 def text_failure(text: str) -> Failure:
-    """The failure of the last attempt of a call that raised ``Exception(text)``."""
+    """Classify a tikv-client error message, which describes only the call's last attempt."""
     for pattern, make in _TEXTS:
         if match := pattern.search(text):
             return make(match)

@@ -1,5 +1,4 @@
-"""Finds out what the settings of the stores rule out, and names the setting: the version of the API, and times to
-live."""
+"""Detects store settings that conflict with a job: a different API version, or disabled TTL support."""
 
 from __future__ import annotations
 
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["check_api_version", "refuses_ttl"]
 
 _STORAGE = re.compile(r"storage(?:_api_version)?: (V\w+)")
-"""How TiKV names its own version, in the errors of raw calls and of transactions."""
+"""Extracts the store's API version from the error message of a raw or transactional call."""
 _NO_FAMILY = "ycsbpy-asks-about-ttl"
 
 
@@ -39,10 +38,10 @@ def check_api_version(failure: Failure, settings: TikvSettings) -> None:
 
 
 async def refuses_ttl(calls: RegionCalls, key: bytes, seconds: float) -> bool:
-    """Whether the store of a key says that it has no times to live.
+    """Return whether the store of ``key`` reports that TTL is disabled.
 
-    The question is a put into a column family that does not exist, so it is refused in any case. TiKV looks at the time
-    to live first. (``RawGetKeyTTL`` would crash a store without times to live.)
+    The probe is a put into a nonexistent column family, so nothing is written. TiKV checks the TTL first.
+    (``RawGetKeyTTL`` would crash a store without TTL support.)
     """
 
     def request() -> kvrpcpb.RawPutRequest:

@@ -1,11 +1,11 @@
-"""Looks for signs of transactional data in a cluster with API V1, in about a second, however large it is.
+"""Detects transactional data in an API V1 cluster of any size, in about a second.
 
-A small cluster is searched completely. Of a large one, the search takes the Regions around the places where the keys
-change their prefix. Transactional data that fill Regions of their own show in their bounds.
+A small cluster is searched completely. In a large cluster, the search samples the Regions where the key prefix changes.
+Transactional data that fills whole Regions shows in their boundaries.
 
-Two things are no data, although transactions have made them. A table that was dropped leaves its bounds until PD merges
-the Regions, so a bound inside a table counts only if one of its Regions has a key. And ycsbpy's own notes leave
-versions, also if their command was refused.
+Two traces of transactions do not count as data. A dropped table leaves its boundaries until PD merges the Regions, so a
+boundary inside a table counts only if an adjacent Region has a key. And ycsbpy's own metadata leaves MVCC versions,
+even if the command was rejected.
 """
 
 from __future__ import annotations
@@ -36,15 +36,15 @@ __all__ = ["Signs", "transaction_signs"]
 _SEARCH_S = 0.7
 _FIRST_PAGE, _PAGE, _JUMPS = 1024, 8, 24
 _PREFIXES = (1, 8)
-"""The search jumps over Regions whose keys begin with the same bytes: first one byte, then eight."""
+"""The prefix lengths for sampling Regions. Each pass skips the Regions that share a key prefix of this length."""
 _SCANS, _AT_ONCE = 128, 16
 _ALWAYS = 8
-"""So many Regions are asked also after the time is over, because this machine may be busy."""
+"""The number of Regions that are scanned even after the time budget is spent, because this machine may be busy."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
 _NOTES = (memcomparable(f"{NOTES}:".encode()), memcomparable(f"{NOTES};".encode()))
 _OF_TIDB = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
-"""TiDB's metadata, such as ``mDB:1`` in an encoded form, and its tables."""
+"""Matches the start of TiDB's table keys and encoded metadata keys, such as ``mDB:1``."""
 _OF_A_TABLE = re.compile(rb"[^\0-\x1f:]+:")
 
 Bounds = tuple[bytes, bytes]
@@ -53,7 +53,8 @@ Bounds = tuple[bytes, bytes]
 class Signs(NamedTuple):
     """The result of a search for transactional data.
 
-    ``found`` describes the first sign. ``unknown`` says why a place that may have such data could not be asked."""
+    ``found`` describes the first evidence. ``unknown`` is the reason why a candidate Region could not be checked.
+    """
 
     found: str = ""
     unknown: str = ""
@@ -67,8 +68,10 @@ async def transaction_signs(
     by_safe_point: bool = True,
     directory: PdDirectory | None = None,
 ) -> Signs:
-    """Search the cluster, and in any case the Region of the key ``near``. This only reads. If the store of a Region
-    that transactions can use does not answer, wait up to ``seconds`` for it. The directory is closed at the end."""
+    """Search a cluster for transactional data, always including the Region of the key ``near``. Only reads.
+
+    Waits up to ``seconds`` for unresponsive Regions that transactions could use. Closes ``directory`` at the end.
+    """
     began = asyncio.get_running_loop().time()
     directory = directory or PdDirectory(settings)
     calls = new_calls(settings, KeyCodec(), directory=directory)
@@ -90,7 +93,7 @@ async def transaction_signs(
 
 
 def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
-    """The Regions to search: all of a small cluster, and a choice of a large one."""
+    """Return the bounds of the Regions to search: all Regions of a small cluster, or a sample of a large one."""
     first = directory.bounds(b"", _FIRST_PAGE)
     if not (first_end := _end_of(first)):
         return first
@@ -108,7 +111,7 @@ def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
 
 
 def _end_of(page: list[Bounds]) -> bytes:
-    """Where the next page of Regions begins; empty if there is none."""
+    """Return the start key of the next page of Regions, or an empty key after the last page."""
     if not page:
         return b""
     _, end = page[-1]
@@ -116,7 +119,7 @@ def _end_of(page: list[Bounds]) -> bytes:
 
 
 def _order(region: Bounds) -> tuple[bool, int]:
-    """First the Regions that must answer, then those with the widest range of keys."""
+    """Return a sort key that puts Regions which transactions may use first, then those with the widest key range."""
     return not _must_answer(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
 
@@ -151,7 +154,7 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
 
 
 async def _first_version(calls: RegionCalls, region: Bounds, deadline: float) -> bytes | None:
-    """The first version in a Region that is not of a note."""
+    """Return the first MVCC key in a Region, skipping ycsbpy's own metadata."""
     (start, end), (notes, behind_notes) = region, _NOTES
     key = await _first_commit(calls, start, deadline)
     if key is None or not notes <= key < behind_notes:
@@ -162,7 +165,7 @@ async def _first_version(calls: RegionCalls, region: Bounds, deadline: float) ->
 
 
 async def _first_commit(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:
-    """The first key in the column family of commits. A store ends the scan at the end of the Region."""
+    """Return the first key of the ``write`` column family between ``start`` and the end of its Region."""
 
     def request() -> kvrpcpb.RawScanRequest:
         return kvrpcpb.RawScanRequest(start_key=start, limit=1, key_only=True, cf="write")
@@ -182,19 +185,22 @@ def _decode_key(key: bytes) -> bytes | None:
 
 
 def _must_answer(region: Bounds) -> bool:
-    """Whether clients with transactions can decode the bounds of a Region, or have made one of them."""
+    """Return whether transactions may use a Region: both bounds are decodable, or one is a transactional key."""
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_split_by_transactions, region))
 
 
 def _is_sign(bound: bytes) -> bool:
-    """Whether a bound is a sign also between empty Regions: no dropped table can have left it."""
+    """Return whether a Region boundary alone proves transactional data, because no dropped table can have left it."""
     key = _decode_key(bound) or b""
     return _is_split_by_transactions(bound) and (_OF_TIDB.match(key) is not None or _OF_A_TABLE.match(key) is None)
 
 
 def _is_split_by_transactions(bound: bytes) -> bool:
-    """The bounds of keyspaces (``x`` or ``r``, and a number) do not count: PD splits there in a new cluster."""
+    """Return whether a Region boundary is an encoded transactional key.
+
+    Keyspace boundaries (``x`` or ``r``, and an ID) do not count, because PD splits there in a new cluster.
+    """
     key = _decode_key(bound)
     if not key or key in (b"s\0\0\0", b"y\0\0\0"):  # the ends of the last keyspace
         return False

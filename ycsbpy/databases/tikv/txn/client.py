@@ -31,7 +31,7 @@ __all__ = ["CallFailed", "Transaction", "TxnClient"]
 
 
 class TxnClient:
-    """A client for one cluster and one event loop."""
+    """A client for TiKV's transactional API, bound to one event loop."""
 
     def __init__(
         self,
@@ -43,7 +43,7 @@ class TxnClient:
         options: CommitOptions | None = None,
         connections: int = 1,
     ) -> None:
-        """``client`` is for timestamps. It stays open at the end, the ``directory`` is closed."""
+        """``client`` provides timestamps. ``close`` closes ``directory``, but leaves ``client`` open."""
         self.regions = RegionCalls(directory, codec, credentials, connections)
         self.timestamps = Timestamps(client, credentials)
         self.locks = Locks(self.regions, self.timestamps)
@@ -56,8 +56,10 @@ class TxnClient:
         await self.regions.close()
 
     async def begin(self, deadline: float, *, is_pessimistic: bool = False, is_latest: bool = False) -> Transaction:
-        """Begin a transaction that must end before ``deadline``, a time on the event loop's clock. Raises
-        ``CallFailed``. One that ``is_latest`` must not write: it reads the newest values, without a timestamp."""
+        """Begin a transaction that must end by ``deadline``, on the event loop's clock. Raises ``CallFailed``.
+
+        With ``is_latest``, the transaction reads the latest values without a timestamp, and must not write.
+        """
         began = asyncio.get_running_loop().time()
         start_ts = MAX_TS if is_latest else await self.timestamps.next(deadline)
         return Transaction(self.locks, start_ts, self._options, deadline, began=began, is_pessimistic=is_pessimistic)
@@ -78,7 +80,7 @@ class Transaction:
     ) -> None:
         self.start_ts = start_ts
         self.commit_ts = 0
-        """Set by ``commit`` if the transaction has written or locked anything."""
+        """The commit timestamp. Set by ``commit`` if the transaction has written or locked anything."""
         self._locks = locks
         self._codec = locks.regions.codec
         self._options = options
@@ -88,7 +90,7 @@ class Transaction:
         self._writes: dict[bytes, bytes | None] = {}
         self._own = OwnWrites()
         self._known = self._own.values
-        """The writes, and the newest values of the locked keys."""
+        """The values that override the snapshot: buffered writes, and the latest values of locked keys."""
         self._held = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
 
     async def get(self, key: bytes) -> bytes | None:
@@ -104,8 +106,7 @@ class Transaction:
         return {self._without_prefix(key): value for key, value in found.items() if value is not None}
 
     async def get_for_update(self, key: bytes) -> bytes | None:
-        """Like ``get``, for a key that will be written. A pessimistic transaction locks it, and returns its newest
-        value."""
+        """Read a key that will be written. A pessimistic transaction locks the key and returns its latest value."""
         whole = self._codec.key(key)
         if self._held is not None and whole not in self._known:
             newest = await self._held.lock(whole)
@@ -113,7 +114,7 @@ class Transaction:
         return await self.get(key)
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
-        """Like ``get_many``, for keys that will be written."""
+        """Read keys that will be written. A pessimistic transaction locks them in key order."""
         if self._held is None:
             return await self.get_many(keys)
         found = {key: await self.get_for_update(key) for key in sorted(set(keys))}
@@ -142,7 +143,7 @@ class Transaction:
         self._own.update(values)
 
     async def commit(self) -> None:
-        """Write everything or nothing. If ``CallFailed`` has a failure that proves nothing, it is not known which."""
+        """Commit all writes atomically. If ``CallFailed`` contains an inconclusive failure, the outcome is unknown."""
         held = self._held
         if not self._writes and not (held and held.keys):
             return
@@ -166,7 +167,7 @@ class Transaction:
                 held.stop_renewing()
 
     async def _lock_writes(self, held: PessimisticLocks) -> None:
-        """Lock the keys that were not read before."""
+        """Take pessimistic locks on the written keys that are not locked yet."""
         try:
             for key in sorted(self._writes.keys() - held.keys):
                 await held.lock(key)
@@ -176,7 +177,7 @@ class Transaction:
             raise CallFailed(nothing_sent) from None
 
     def rollback(self) -> None:
-        """Write nothing. Pessimistic locks are removed in the background."""
+        """Abandon the transaction. Pessimistic locks are released in the background."""
         if self._held is not None:
             self._held.release()
 

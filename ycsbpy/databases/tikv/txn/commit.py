@@ -1,14 +1,14 @@
-"""Commits the writes of a transaction, in the way that needs the fewest requests.
+"""Commits a transaction with the protocol that needs the fewest requests.
 
-1. *One-phase commit*, if all keys fit into one request to one Region: this request also commits.
+1. *One-phase commit*, if all keys fit into one request to one Region: the prewrite also commits.
 2. *Async commit*, if there are few keys: the transaction is committed as soon as all keys are locked.
-3. *Two-phase commit*: all keys are locked, then the primary key is committed, which decides, and then the others.
+3. *Two-phase commit*: lock all keys, commit the primary key (the commit point), then commit the others.
 
-Stores may refuse the first two. Then the transaction continues with the third.
+If a store rejects one of the first two, the transaction falls back to two-phase commit.
 
-If an answer is lost, the request is repeated, because stores recognize repeated requests. If it is still not known
-whether the transaction was committed, its primary key is asked, and a transaction that was not committed is rolled
-back. Only if that fails too, the result is unknown.
+If a response is lost, the request is retried, because stores recognise duplicates. If the outcome is still unclear, the
+primary key's status is checked, and an uncommitted transaction is rolled back. The result is unknown only if that check
+fails too.
 """
 
 from __future__ import annotations
@@ -32,31 +32,32 @@ if TYPE_CHECKING:
 __all__ = ["Commit", "CommitOptions", "wait_for_locks"]
 
 _BATCH_BYTES = 16 * 1024
-"""A request has no more keys after this number of bytes, as in TiKV's Go client."""
+"""The size at which a prewrite request takes no further keys, as in TiKV's Go client."""
 _ASYNC_KEYS = 256
 _ASYNC_KEY_BYTES = 4096
 _MAX_COMMIT_MS = 2000
-"""Stores refuse async commit if its timestamp would be later than now by more than this."""
+"""How far in the future an async commit's timestamp may lie before stores reject the async commit."""
 _LEAST_TTL_MS = 3000
 _MOST_TTL_MS = 20_000
 _TTL_PER_ROOT_MIB_MS = 6000
 _FIRST_PAUSE_S = 0.1
 _SETTLE_S = 1.0
-"""The minimum time for finding out whether a transaction was committed, also after its deadline."""
+"""The minimum time allowed for determining whether a transaction was committed, even past its deadline."""
 
 
 @dataclass(frozen=True, slots=True)
 class CommitOptions:
-    """What a transaction may use."""
+    """The commit optimisations that a transaction may use."""
 
     async_commit: bool = True
     one_pc: bool = True
     timestamps: int = 1
-    """With 2, these commits take another timestamp as their minimum."""
+    """The timestamps fetched from PD per transaction. With 2, async and one-phase commits fetch a fresh
+    ``min_commit_ts``."""
 
 
 def lock_ttl_ms(size: int, age_ms: int) -> int:
-    """How long the locks of a transaction with ``size`` bytes last after its start timestamp."""
+    """Return the lock TTL for a transaction of ``size`` bytes, counted from its start timestamp."""
     by_size = int(_TTL_PER_ROOT_MIB_MS * (size / 2**20) ** 0.5) if size >= _BATCH_BYTES else 0
     return min(max(by_size, _LEAST_TTL_MS), _MOST_TTL_MS) + age_ms
 
@@ -64,8 +65,10 @@ def lock_ttl_ms(size: int, age_ms: int) -> int:
 async def wait_for_locks(
     errors: Iterable[kvrpcpb.KeyError], locks: Locks, start_ts: int, pauses: Pauses, deadline: float
 ) -> bool:
-    """Remove the locks that a write has met, or wait a while for them. Return whether one was still held. Raises
-    ``CallFailed`` for other errors."""
+    """Resolve the locks that block a write, backing off if one is still held. Return whether one was held.
+
+    Raises ``CallFailed`` for errors other than locks.
+    """
     for error in errors:
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
@@ -78,9 +81,12 @@ async def wait_for_locks(
 
 
 class Commit:
-    """The commit of one transaction. ``writes`` has a value for each key, or ``None`` for a deletion. With
-    ``for_update_ts``, all keys have pessimistic locks. Then ``primary`` must be the key that was locked first, and
-    ``locked`` has the keys that may not be written. They are prewritten too, which shows whether a lock was lost."""
+    """Runs the commit protocol for one transaction.
+
+    ``writes`` maps each key to its value, or to ``None`` for a deletion. With ``for_update_ts``, all keys have
+    pessimistic locks. ``primary`` must then be the first key locked, and ``locked`` may include keys that are not
+    written. Those keys are prewritten too, to detect lost locks.
+    """
 
     def __init__(
         self,
@@ -116,7 +122,7 @@ class Commit:
         """The keys that were locked together with the primary key."""
 
     async def run(self) -> int:
-        """Return the commit timestamp. Raises ``CallFailed``."""
+        """Commit the transaction and return its commit timestamp. Raises ``CallFailed``."""
         try:
             if self._takes_latest_ts:
                 self._latest_ts = await self._locks.timestamps.next(self._deadline)
@@ -190,7 +196,7 @@ class Commit:
     async def _commit_primary(self) -> int:
         """Commit the keys that were locked together with the primary key, and the others in the background."""
         calls: list[Call[Any]] = []
-        if self._is_async or self._one_pc:  # a prewrite whose answer was lost may have committed everything
+        if self._is_async or self._one_pc:  # a prewrite with a lost response may have committed everything
             calls += self._prewrites
         try:
             while True:
@@ -230,8 +236,10 @@ class Commit:
     # ---- failures
 
     async def _settle_after_failure(self, error: CallFailed, *, is_open: bool) -> int:
-        """Return the commit timestamp if the transaction was committed all the same. Otherwise raise ``CallFailed``.
-        ``is_open`` is True if an attempt without an answer may have committed it."""
+        """Recover from a failed commit. Return the commit timestamp if it succeeded anyway, else raise ``CallFailed``.
+
+        ``is_open`` is true if an attempt whose response was lost may have committed the transaction.
+        """
         if is_open:
             deadline = max(self._deadline, asyncio.get_running_loop().time() + _SETTLE_S)
             try:

@@ -1,6 +1,6 @@
-"""Answers the native engine's questions about transactions (``lock_questions``), on a thread with an event loop.
+"""Resolves locks for the native engine on a background thread with its own event loop.
 
-The engine's threads may ask at the same time. They all use one client, which is created for the first question.
+The engine's threads may submit requests concurrently. They share one client, which is created on first use.
 """
 
 from __future__ import annotations

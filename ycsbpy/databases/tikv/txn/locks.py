@@ -1,8 +1,8 @@
-"""Finds out what became of the transactions whose locks block a call, and removes their locks.
+"""Checks the status of transactions whose locks block a request, and removes their locks.
 
-Each lock names the primary key of its transaction, and the state of that key decides the whole transaction. A
-transaction with async commit is also committed if all its keys are locked, which ``CheckSecondaryLocks`` tells. If the
-client of a transaction has stopped, its locks expire. Then it is rolled back, or its commit is completed.
+Each lock names its transaction's primary key, whose state decides the whole transaction. An async-commit transaction
+also counts as committed once all its keys are locked, which ``CheckSecondaryLocks`` reports. If a transaction's client
+has stopped, the locks expire, and the transaction is then rolled back or its commit is completed.
 """
 
 from __future__ import annotations
@@ -28,18 +28,20 @@ if TYPE_CHECKING:
 __all__ = ["Locks", "Pauses", "background_deadline", "check_key_error"]
 
 _KEPT = 2048
-"""The number of transactions whose end is remembered."""
+"""The number of finished transactions whose status is cached."""
 _LARGE = 16
-"""The locks of a transaction with this number of keys are removed from a whole Region at once."""
+"""The transaction size, in keys, from which locks are resolved for a whole Region at once."""
 _LAST_S = 2.0
-"""How long ``close`` waits for the next answer while the locks of the last transactions are removed."""
+"""How long ``close`` waits for background lock cleanup that makes no progress."""
 _BACKGROUND_S = 20.0
 
 
 class _Fate(NamedTuple):
-    """What is known about a transaction: it keeps its locks for ``rest_ms``, or it was committed at ``commit_ts``, or
-    rolled back if both are 0. ``is_pushed`` is True if it can only be committed after the reader's timestamp. ``keys``
-    are all keys of a transaction with async commit."""
+    """A transaction's status: locked for another ``rest_ms``, committed at ``commit_ts``, or rolled back if both are 0.
+
+    ``is_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of an async-commit
+    transaction.
+    """
 
     commit_ts: int = 0
     rest_ms: int = 0
@@ -48,14 +50,14 @@ class _Fate(NamedTuple):
 
 
 class Pauses:
-    """Growing pauses before a call is repeated because of a lock."""
+    """Exponential backoff with jitter for retrying a request that a lock blocks."""
 
     def __init__(self, first_s: float, longest_s: float = 3.0) -> None:
         self._next_s = first_s
         self._longest_s = longest_s
 
     async def wait(self, at_most_ms: int, lock: kvrpcpb.LockInfo, deadline: float) -> None:
-        """Raises ``CallFailed`` if the deadline would pass."""
+        """Sleep for the next backoff interval. Raises ``CallFailed`` if that would pass the deadline."""
         seconds = min((0.5 + random.random() / 2) * self._next_s, at_most_ms / 1000)  # noqa: S311
         if asyncio.get_running_loop().time() + seconds >= deadline:
             reason = f"the lock of transaction {lock.lock_version} was not removed in time"
@@ -65,13 +67,13 @@ class Pauses:
 
 
 def check_key_error(answer: Any) -> None:
-    """Raise ``CallFailed`` if an answer has a ``KeyError``."""
+    """Raise ``CallFailed`` if a response contains a ``KeyError``."""
     if answer.HasField("error"):
         raise CallFailed([key_failure(answer.error)])
 
 
 class Locks:
-    """The locks in one cluster, for one event loop. All methods raise ``CallFailed``."""
+    """Resolves and cleans up transaction locks in one cluster, on one event loop. All methods raise ``CallFailed``."""
 
     def __init__(self, regions: RegionCalls, timestamps: Timestamps) -> None:
         self.regions = regions
@@ -80,7 +82,7 @@ class Locks:
         self._background: set[asyncio.Task[None]] = set()
 
     async def close(self) -> None:
-        """Finish what runs in the background, as long as it makes progress."""
+        """Wait for the background tasks as long as they make progress, then cancel the rest."""
         answers = None
         while self._background and answers != self.regions.answers:
             answers = self.regions.answers
@@ -89,7 +91,8 @@ class Locks:
             task.cancel()
 
     def in_background(self, call: Coroutine[Any, Any, None]) -> None:
-        """Run a call whose failure does no harm, because the next client that meets the locks will repeat it."""
+        """Run lock cleanup in the background. Failures are ignored, because the next client to hit a lock resolves
+        it."""
 
         async def run() -> None:
             with suppress(CallFailed):
@@ -100,7 +103,7 @@ class Locks:
         task.add_done_callback(self._background.discard)
 
     async def resolve(self, lock: kvrpcpb.LockInfo, start_ts: int, deadline: float, *, is_write: bool) -> LockAnswer:
-        """Say what the transaction that met a lock may do now. See ``lock_questions``."""
+        """Resolve a lock that blocks the transaction ``start_ts``, and return how to retry. See ``LockState``."""
         fate = await self._fate(lock, 0 if is_write else start_ts, deadline)
         if fate.rest_ms:
             if fate.is_pushed and not is_write:
@@ -113,8 +116,10 @@ class Locks:
         return LockAnswer(LockState.COMMITTED if 0 < fate.commit_ts <= start_ts else LockState.IGNORED)
 
     async def settle(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
-        """Find out whether an own transaction was committed although an answer was lost. If it was not, make sure that
-        it never will be. Return its commit timestamp, or 0. Its locks are removed in the background."""
+        """Determine whether one of this client's transactions was committed after a lost response, else roll it back.
+
+        Returns the commit timestamp, or 0. The locks are removed in the background.
+        """
         fate = await self._state_of_primary(primary, start_ts, 0, MAX_TS, deadline, must_end=True)
         if fate.commit_ts:
             self.in_background(self.end(start_ts, fate.commit_ts, keys, background_deadline()))
@@ -123,7 +128,8 @@ class Locks:
         return fate.commit_ts
 
     def roll_back(self, start_ts: int, keys: Iterable[bytes]) -> None:
-        """Remove the locks of an own transaction in the background, and prevent that late requests lock these keys."""
+        """Roll back one of this client's transactions in the background, so that delayed requests cannot lock the
+        keys."""
 
         async def roll_back(group: Sequence[bytes]) -> None:
             def request() -> kvrpcpb.BatchRollbackRequest:
@@ -179,8 +185,11 @@ class Locks:
         rest_ms: int = 0,
         is_pessimistic: bool = False,
     ) -> _Fate:
-        """Ask the store of the primary key. If it has expired at ``now``, this ends the transaction. With ``must_end``,
-        this also holds if the primary key was never locked; otherwise its lock may still arrive."""
+        """Check a transaction's status at its primary key, ending the transaction if its lock has expired at ``now``.
+
+        If the primary key was never locked, ``must_end`` rolls the transaction back. Otherwise it counts as running,
+        because the lock may still arrive.
+        """
         for is_forced in (False, True):
 
             def request(is_forced: bool = is_forced) -> kvrpcpb.CheckTxnStatusRequest:
@@ -213,8 +222,10 @@ class Locks:
         raise AssertionError
 
     async def _state_by_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _Fate | None:
-        """The end of a transaction with async commit whose primary key is locked; ``None`` if a store has refused async
-        commit, so that only the primary key decides."""
+        """Determine an async-commit transaction's status from its secondary locks, while its primary key is locked.
+
+        Returns ``None`` if a store fell back to two-phase commit, so that only the primary key decides.
+        """
         locks = [primary]
         decided: list[int] = []
 
@@ -251,7 +262,8 @@ class Locks:
     async def _resolve_lock(
         self, start_ts: int, commit_ts: int, keys: Sequence[bytes], at: bytes, deadline: float
     ) -> None:
-        """Without ``keys``, remove all locks of the transaction in the Region of ``at``."""
+        """Send ``ResolveLock`` for ``keys``, or without keys, for all of the transaction's locks in the Region of
+        ``at``."""
         call = Call(
             "KvResolveLock",
             kvrpcpb.ResolveLockResponse,
@@ -273,5 +285,5 @@ class Locks:
 
 
 def background_deadline() -> float:
-    """The deadline of a call in the background that begins now."""
+    """Return the deadline for a background call that starts now."""
     return asyncio.get_running_loop().time() + _BACKGROUND_S

@@ -1,9 +1,9 @@
 """Locks keys before a transaction writes them (``tikv.pessimistic``).
 
-Other transactions then wait, instead of failing with a conflict. A deadlock needs a transaction that locks keys out of
-order. Such a one gives up when the store has let it wait in vain, so no deadlock lasts, also if no store detects it.
+Other transactions then wait, instead of failing with a conflict. A transaction that locks out of key order aborts when
+its lock wait times out. This breaks deadlocks, even if no store detects them.
 
-Locks last 20 seconds, unless a heartbeat renews them. So those of a client that was killed do not stay for long.
+Locks expire after 20 seconds unless a heartbeat renews them, so a killed client's locks do not stay long.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ __all__ = ["PessimisticLocks"]
 _FIRST_PAUSE_S = 0.01
 _LIFE_S = 20.0
 _SPARE_S = 3.0
-"""Locks last at most this much longer than the deadline of their transaction."""
+"""The maximum time by which a lock outlives its transaction's deadline."""
 _DEADLOCK = Failure("deadlock", Proof.ATTEMPT_DEAD, "it waited long for a lock while it held that of a later key")
 
 
@@ -51,7 +51,7 @@ class PessimisticLocks:
         if not self.primary:
             self.primary = key
             self._renew_later()
-        self.keys.add(key)  # also if the answer is lost
+        self.keys.add(key)  # even if the response is lost
         pauses = Pauses(_FIRST_PAUSE_S)
         while True:
             call = Call("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._request(key))
@@ -82,7 +82,7 @@ class PessimisticLocks:
             self._renewal = self._loop.call_later(access.RENEWAL_S, self._renew)
 
     def _renew(self) -> None:
-        """The primary's lock decides how long all locks last."""
+        """Send a heartbeat that extends the primary lock's TTL, which governs all of the transaction's locks."""
 
         def request() -> kvrpcpb.TxnHeartBeatRequest:
             return kvrpcpb.TxnHeartBeatRequest(
@@ -97,7 +97,7 @@ class PessimisticLocks:
         self._renew_later()
 
     def _ttl_ms(self) -> int:
-        """The time to live of a lock, which counts from the start of its transaction."""
+        """Return the TTL for a new or renewed lock, counted from the start of the transaction."""
         end = min(self._loop.time() + _LIFE_S, self._deadline + _SPARE_S)
         return round(1000 * (end - self._began))
 

@@ -22,7 +22,7 @@ _FIRST_PAUSE_S = 0.002
 
 
 class Snapshot:
-    """The data at one timestamp. Keys are those of requests. All methods raise ``CallFailed``."""
+    """An MVCC snapshot at one timestamp. Keys include the keyspace prefix. All methods raise ``CallFailed``."""
 
     def __init__(self, locks: Locks, timestamp: int, deadline: float) -> None:
         self.timestamp = timestamp
@@ -31,7 +31,7 @@ class Snapshot:
         self._ignored: set[int] = set()
         """Start timestamps of transactions whose changes this snapshot does not contain."""
         self._committed: set[int] = set()
-        """Those whose changes it contains, although their locks may still be there."""
+        """Start timestamps of transactions whose changes this snapshot contains, although their locks may remain."""
 
     async def get(self, key: bytes) -> bytes | None:
         """Return the value; ``None`` if the key does not exist."""
@@ -93,7 +93,7 @@ class Snapshot:
         return kvrpcpb.Context(resolved_locks=self._ignored, committed_locks=self._committed)
 
     async def _run(self, call: Call[Any], key: bytes) -> Any:
-        """Repeat a call until no lock prevents the whole answer."""
+        """Send a read, and retry while the whole request fails because of a lock."""
         pauses = Pauses(_FIRST_PAUSE_S)
         while True:
             answer = await self._locks.regions.run(call, key, self._deadline)
@@ -102,7 +102,7 @@ class Snapshot:
             await self._get_past_lock(answer.error, pauses)
 
     async def _without_locks(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
-        """Read the keys again that were locked."""
+        """Return the keys and values of a response, re-reading each key that was locked."""
         found: list[tuple[bytes, bytes]] = []
         for pair in pairs:
             if not pair.HasField("error"):
@@ -115,7 +115,7 @@ class Snapshot:
         return found
 
     async def _get_past_lock(self, error: kvrpcpb.KeyError, pauses: Pauses) -> None:
-        """Wait until the lock that has caused an error can be ignored."""
+        """Resolve the lock in a key error so that a retry can bypass it, or back off if the lock is still alive."""
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
         lock = error.locked

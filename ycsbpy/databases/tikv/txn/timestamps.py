@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["MAX_TS", "Timestamps", "after_ms", "ms_between"]
 
 MAX_TS = 2**64 - 1
-"""Later than all timestamps."""
+"""A timestamp later than any that PD can issue."""
 
 _COUNTER_BITS = 18
 _MOST = 10_000
@@ -34,17 +34,17 @@ _LONGEST_PAUSE_S = 0.5
 
 
 def ms_between(earlier: int, later: int) -> int:
-    """The milliseconds from one timestamp to another."""
+    """Return the milliseconds between two PD timestamps."""
     return (later >> _COUNTER_BITS) - (earlier >> _COUNTER_BITS)
 
 
 def after_ms(timestamp: int, milliseconds: int) -> int:
-    """The timestamp that is later by this time."""
+    """Add milliseconds to a PD timestamp."""
     return timestamp + (milliseconds << _COUNTER_BITS)
 
 
 class Timestamps:
-    """PD's timestamps for one event loop. If PD's leader changes, the new one is asked."""
+    """Fetches timestamps from PD in batches, following leader changes. Bound to one event loop."""
 
     def __init__(self, client: PdClient, credentials: grpc.ChannelCredentials | None) -> None:
         self._client = client
@@ -101,7 +101,7 @@ class Timestamps:
             pause = min(2 * pause, _LONGEST_PAUSE_S)
 
     async def _ask(self, count: int) -> int:
-        """Ask for timestamps and return the largest of them."""
+        """Request ``count`` timestamps from PD, and return the largest."""
         if self._stream is None:
             leader = await asyncio.to_thread(self._client.find_leader, self._calls)
             self._channel = connect(leader, self._credentials)
