@@ -1,9 +1,8 @@
-"""The configuration: every property with its typed value and the place where it was set.
+"""The configuration: every property with its typed value and its origin.
 
-Values come from the user's own file, then from properties files in their order, then from ``-p name=value``, then from
-flags. Later values override earlier ones. A ``Config`` is immutable. It records where each value was set, so that error
-messages can name the place, and holds the warnings for the command line. Checks that involve several properties are in
-``settings``.
+Values come from the user's default properties file, then from ``-P`` files in order, then from ``-p name=value``, then
+from flags. Later values override earlier ones. A ``Config`` is immutable. It records where each value was set, for
+error messages, and holds the warnings for the command line. Checks that involve several properties are in ``settings``.
 """
 
 from __future__ import annotations
@@ -48,29 +47,29 @@ _NO_WORKLOADS = {
     ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from-sysbench.md to translate a script",
     ".jsonl": "ycsbpy replay runs a trace",
 }
-"""The endings of files that people pass to ``-P``, with what helps."""
+"""Advice for files that users mistakenly pass to ``-P``, by file extension."""
 _SHIPPED = "shipped "
-"""The names of shipped workloads begin with this where a value's origin is told."""
+"""The prefix that marks a value's origin as a built-in workload."""
 _ARGUMENT = "argument"
 IN_URL = "the URL"
-"""The place of the values that a database's URL has set."""
+"""The origin label of values set by a database URL."""
 BY_SCHEME = "the URL's scheme"
-"""The place of the defaults that come with a kind of URL. Whatever the user sets overrides them."""
+"""The origin label of defaults implied by a URL's scheme. Any user setting overrides them."""
 _MOST_WARNINGS = 20
 
 
 class Rank(enum.IntEnum):
-    """How a value was set. A higher rank overrides a lower one."""
+    """The precedence of a value's source. A higher rank overrides a lower one."""
 
     DEFAULT = 0
-    USER = 1  # the user's own file
+    USER = 1  # the user's default properties file
     FILE = 2
     OPTION = 3  # -p, or an argument of the library
     FLAG = 4
 
 
 class Placed(str):
-    """A command-line value that was set elsewhere, such as in an environment variable. Messages name that ``place``."""
+    """A string value tagged with its origin (``place``), such as an environment variable, for error messages."""
 
     __slots__ = ("place",)
     place: str
@@ -89,7 +88,7 @@ class Setting:
     where: str
     rank: Rank
     _is_derived: bool = dataclasses.field(default=False, compare=False, repr=False, kw_only=True)
-    """Whether ``with_value`` has set it, so the user has not written it in the command or its files."""
+    """Whether the program set the value through ``with_value``, rather than the user."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -114,18 +113,18 @@ class Config:
     """All known properties by name, including those of the driver."""
     settings: Mapping[str, Setting]
     warnings: tuple[str, ...] = ()
-    """Warnings about values without effect and, if unknown properties are allowed, about those."""
+    """Warnings about values that have no effect, and about unknown properties in lenient mode."""
     unknown: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
-    """The unknown properties that were allowed, as they were written."""
+    """The unknown properties that were tolerated, with their unparsed values."""
     as_go_ycsb: bool = False
     """Whether the program was started under go-ycsb's name."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
-    """The files that it was read from."""
+    """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
-    """The unknown properties that no value refers to."""
+    """The unknown properties that no ``${name}`` reference uses."""
 
     def value(self, name: str) -> Value | None:
-        """The value of a property; None if it is unset."""
+        """Return the value of a property, or None if it is unset."""
         return self.settings[name].value
 
     def integer(self, name: str) -> int:
@@ -135,7 +134,7 @@ class Config:
         return value
 
     def optional_integer(self, name: str) -> int | None:
-        """Like ``integer``, but None if the property is unset."""
+        """Return the value of an integer property, or None if it is unset."""
         return None if self.value(name) is None else self.integer(name)
 
     def number(self, name: str) -> float:
@@ -151,14 +150,14 @@ class Config:
         return value
 
     def text(self, name: str) -> str:
-        """The value of a text, a choice or a path."""
+        """Return the value of a text, choice or path property."""
         value = self.value(name)
         if not isinstance(value, str):
             raise _wrong_kind(name, value, "a string")
         return value
 
     def items(self, name: str) -> tuple[str, ...]:
-        """The value of a list; empty if it is unset."""
+        """Return the items of a list property, or an empty tuple if it is unset."""
         value = self.value(name)
         if value is None and self.properties[name].kind is Kind.LIST:
             return ()
@@ -179,50 +178,50 @@ class Config:
         return value
 
     def origin(self, name: str) -> str:
-        """Where the value was set: ``file:line``, ``-p``, a flag, or ``default``."""
+        """Return where a property was set: ``file:line``, ``-p``, a flag, or ``default``."""
         return self.settings[name].where
 
     def rank(self, name: str) -> Rank:
         return self.settings[name].rank
 
     def was_set(self, name: str) -> bool:
-        """Whether the user set the property, even to its default."""
+        """Return whether the user set the property, even to its default."""
         return self.rank(name) is not Rank.DEFAULT
 
     def is_example(self, name: str) -> bool:
-        """Whether the value is that of a shipped workload. Such sizes (1,000 records) are only examples."""
+        """Return whether the value comes from a built-in workload, whose sizes (1,000 records) are only examples."""
         return self.rank(name) is Rank.FILE and self.origin(name).startswith(_SHIPPED)
 
     def _end_of_load(self) -> int:
-        """How many numbers a whole load has. ``insertstart`` and ``insertcount`` choose among these."""
+        """Return the number of records in a full load. ``insertstart`` and ``insertcount`` select a range of them."""
         return self.integer("recordcount")
 
     def _place_in_load(self, number: int) -> str:
-        """Name one of those numbers for the user."""
+        """Format a position in the load for messages, such as ``record 1,000``."""
         return f"record {number:,}"
 
     def is_default(self, name: str) -> bool:
-        """Whether the value equals the default."""
+        """Return whether a property has its default value."""
         return self.value(name) == self.properties[name].default_value
 
     def error(self, name: str, reason: str) -> PropertyError:
-        """Create an error about the property `name`, with the place where it was set."""
+        """Create an error about the property `name` that includes where it was set."""
         return PropertyError(name, safe_text(reason), self.origin(name) if self.was_set(name) else "")
 
     def non_default(self) -> dict[str, str]:
-        """The properties with an effect whose values differ from the defaults, formatted as in a properties file."""
+        """Return the properties that differ from their defaults, as display text. Ignored properties are excluded."""
         names = (name for name, entry in self.properties.items() if not entry.ignored and not self.is_default(name))
         return {name: self._shown_value(name) for name in names}
 
     def everything(self) -> dict[str, str]:
-        """All properties with an effect, formatted as in a properties file; unset ones are empty.
+        """Return all properties as display text. Ignored properties are excluded, and unset ones are empty.
 
-        Secrets are masked, because the result is printed and written to reports. Compare ``value`` instead.
+        Secrets are masked, because the result is printed and written to reports. Use ``value`` for comparisons.
         """
         return {name: self._shown_value(name) for name, entry in self.properties.items() if not entry.ignored}
 
     def secret_names(self) -> set[str]:
-        """The names of properties declared as secret, and of unknown ones: each can be a misspelt secret."""
+        """Return the names of secret properties, and of unknown properties, which may be misspelt secrets."""
         return {name for name, entry in self.properties.items() if entry.secret} | self._unused
 
     def _shown_value(self, name: str) -> str:
@@ -253,13 +252,13 @@ class Config:
 
 
 class ServerHost(Property):
-    """The property for the host of a server whose own clients also take options from variables and files.
+    """The host property of a database whose standard clients also read environment variables and option files.
 
-    A URL may leave this host open. It then has an empty value for the property, which sets nothing.
+    A URL may omit the host. The resulting empty value leaves the property unset.
     """
 
     def complete(self, config: Config, *, is_url: bool) -> Config:
-        """Set the properties that the user has left to those variables and files. Raises ``UsageError``."""
+        """Fill in unset connection properties from the environment and option files. Raises ``UsageError``."""
         raise NotImplementedError
 
 
@@ -320,9 +319,9 @@ def written_value(
     flags: Mapping[str, str] | None = None,
     user_file: Path | None = None,
 ) -> str | None:
-    """The text that a command line sets for one property, without checks; None if it is not set.
+    """Return the raw, unvalidated text that the command line and its files set for one property, or None.
 
-    This is needed for the driver's name, because the driver declares further properties.
+    The driver's name must be read this way before the full parse, because the driver declares further properties.
     """
     written = [
         *_written_by_user(user_file, []),
@@ -337,7 +336,7 @@ def written_value(
 
 
 def _written_by_program_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
-    """The values that follow from starting the program under go-ycsb's name."""
+    """Yield the defaults that apply when the program is invoked as ``go-ycsb``."""
     if not as_go_ycsb:
         return
     for name, text in go_ycsb.PROGRAM_VALUES.items():
@@ -357,7 +356,7 @@ def _found_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
 
 
 def _file_names(argument: str) -> list[str]:
-    """The files of ``-P a,b`` and ``-P=a``, unless a file has just that name."""
+    """Split a ``-P`` argument such as ``a,b`` or ``=a`` into file names, unless a file has exactly that name."""
     if os.access(os.path.expanduser(argument.replace("\0", "")), os.F_OK):  # noqa: PTH111  this one raises nothing
         return [argument]
     names = [Placed(name, _place(argument, "-P")) for name in argument.removeprefix("=").split(",") if name]
@@ -380,10 +379,9 @@ def _written_in(path: Path, shown_name: str, rank: Rank, notes: list[str]) -> It
 
 
 def _find_file(name: str) -> tuple[Path, str]:
-    """Find the file for ``-P name``: an existing file, or else a shipped workload. Returns its path and the name for
-    messages.
+    """Resolve ``-P name`` to an existing file, or else a built-in workload. Return its path and display name.
 
-    ``workloads/NAME`` also finds a shipped workload, because that is their path in YCSB's repository.
+    ``workloads/NAME`` also finds a built-in workload, because that is its path in YCSB's repository.
     """
     shown_name, place = file_name(name), _place(name, "-P")
     if name == "-":
@@ -418,7 +416,7 @@ def _find_file(name: str) -> tuple[Path, str]:
 
 
 def _names_workload(name: str) -> bool:
-    """Whether this looks like a value for ``-P``."""
+    """Return whether ``name`` is a built-in workload, a scenario or an existing file."""
     is_built_in = name.removeprefix("workloads/") in shipped_workloads()
     return is_built_in or is_script(name) or os.path.isfile(name)  # noqa: PTH113  it raises nothing
 
@@ -428,7 +426,7 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
         name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
         place = _place(override, "-p")
-        if not equals and _names_workload(name):  # not quoted, because -ptpcc can also be a MySQL password
+        if not equals and _names_workload(name):  # do not echo it: -ptpcc could also be a MySQL password
             raise UsageError(f"{place}: write name=value; for a workload, a scenario or a property file, write -P")
         if not equals or not name:
             raise UsageError(f'{place} "{printable(masked_unless_name(override))}": write name=value')
@@ -436,8 +434,10 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
 
 
 def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_Written]:
-    """The properties that Python arguments set. An argument has the name of a property or of a flag, and a flag
-    overrides its property."""
+    """Convert Python keyword arguments to property assignments.
+
+    A keyword is named after a property or a flag. If both are given, the flag wins.
+    """
     taken = {*PROPERTY_TABLE, *(entry.name.lower() for entry in extra)}
     by_flag = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
     properties, flags = [], []
@@ -465,10 +465,10 @@ def _place(text: str, otherwise: str) -> str:
 
 
 def _last_by_name(written: Iterable[_Written]) -> dict[str, _Written]:
-    """The values that count, by their names in lower case."""
+    """Return the last assignment of each property, keyed by lower-case name."""
     last: dict[str, _Written] = {}
     for item in written:
-        last.pop(item.name.lower(), None)  # keep the position of the value that counts
+        last.pop(item.name.lower(), None)  # move the name to the position of its last assignment
         last[item.name.lower()] = item
     return last
 
@@ -478,7 +478,7 @@ class _Expansion(NamedTuple):
 
     item: _Written
     variables: dict[str, bool]
-    """Each name that the text has used, and whether it is set."""
+    """Maps each referenced ``${name}`` to whether it is set."""
 
 
 def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> _Expansion:
@@ -495,7 +495,7 @@ def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> _Expansio
 
 
 def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
-    """Parse the value that counts for each property. Warnings are added to ``notes``."""
+    """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``notes``."""
     table = _table_with(extra)
     settings = {name: _default(entry) for name, entry in table.items()}
     last, in_lower_case = _last_by_name(written), {name.lower(): entry for name, entry in table.items()}
@@ -537,14 +537,17 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
 
 
 def _member_of(family: Property, item: _Written) -> Property:
-    """A property for one name of a family such as ``mysql.session.*``, so that reports and sweeps show its value."""
+    """Create a concrete property from a wildcard such as ``mysql.session.*``, so that reports and sweeps show it."""
     member, prefix = copy.copy(family), family.name.removesuffix("*")
     object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid
     return member
 
 
 def _has_secret(item: _Written, entry: Property | None) -> bool:
-    """Whether a ``${name}`` in the text can be a part of a secret. A text that is nothing else only names one."""
+    """Return whether a ``${name}`` in the value could be literal text of a secret, and so must not be printed.
+
+    A value that consists of a single reference only names the secret, and is safe.
+    """
     if [item.text] == [f"${{{name}}}" for name in references(item.text)]:
         return False
     return bool(entry and entry.secret) or masked(item.name, item.text) != item.text
@@ -556,19 +559,19 @@ def _notes_on_unset(item: _Written, unset: Sequence[str], *, has_secret: bool) -
 
 
 def _value_of(name: str, last: Mapping[str, _Written]) -> str:
-    """What ``${name}`` stands for."""
+    """Return the expansion of ``${name}``."""
     return _expand_variables(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last).item.text
 
 
 def _unknown_property(
     item: _Written, table: Mapping[str, Property], extra: Sequence[Property], *, lenient: bool, with_hint: bool
 ) -> str:
-    """Raise the error for an unknown property, or return it as a warning."""
+    """Raise ``PropertyError`` for an unknown property. If ``lenient``, return the message as a warning instead."""
     name = printable(item.name)
     hint = hint_for(name, table, extra) if with_hint or not lenient else ""
     if item.where == _ARGUMENT:
         hint = hint_for_argument(name) or hint
-    if not hint and not lenient and (item.rank is Rank.FILE or item.where == IN_URL):  # it may serve other programs too
+    if not hint and not lenient and (item.rank is Rank.FILE or item.where == IN_URL):  # other tools may use it
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.where)
     if not lenient:
@@ -586,7 +589,7 @@ def _setting(entry: Property, item: _Written, notes: list[str]) -> Setting:
 
 
 def _with_implied_records(config: Config) -> Config:
-    """Without ``recordcount``, the table ends with the records that ``insertcount`` names."""
+    """Default ``recordcount`` to ``insertstart + insertcount`` if ``insertcount`` is set."""
     if config.integer("recordcount") or not config.value("insertcount"):
         return config
     records = min(config.integer("insertstart") + config.integer("insertcount"), MAX_COUNT)
@@ -595,7 +598,7 @@ def _with_implied_records(config: Config) -> Config:
 
 
 def _with_note_on_shipped(config: Config) -> Config:
-    """Tell users of go-ycsb's keys or lines if a shipped workload differs from go-ycsb's file of that name."""
+    """Add a warning, under a go-ycsb profile, if a built-in workload differs from go-ycsb's file of the same name."""
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
     for workload, values in go_ycsb.WORKLOAD_VALUES.items():
@@ -638,7 +641,7 @@ def _checked_setting(entry: Property, written: _Written) -> Setting:
 
 
 def _note_on_ignored(entry: Property, written: _Written) -> list[str]:
-    """Warn about a property without effect, unless its value is the harmless default."""
+    """Return a warning for an ignored property, unless it is set to its default."""
     try:
         asks_for_nothing = entry.default is not None and entry.parse(written.text) == entry.default_value
     except ValueError:

@@ -1,10 +1,10 @@
-"""Splits a connection URL into its parts. Each server's entry says which properties they set.
+"""Splits a connection URL into its parts. Each database's ``entry`` module maps the parts to properties.
 
 >>> url = DatabaseUrl("postgres://ann@db:6432/bench?sslmode=require")
 >>> url.user, url.host_and_port(url.address), url.db, url.options
 ('ann', ('db', '6432'), 'bench', {'sslmode': 'require'})
 
-No message quotes the URL: if it cannot be parsed, nobody knows which part is the password.
+Error messages never quote the URL, because the password cannot be masked in a URL that does not parse.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ def scheme_of(url: str) -> str:
 
 
 def without_empty(**values: str) -> dict[str, str]:
-    """The values for the parts that a URL has."""
+    """Return the keyword arguments whose values are not empty."""
     return {name: value for name, value in values.items() if value}
 
 
 class DatabaseUrl:
-    """The parts of a URL. Those that it lacks are empty. Raises ``UsageError``, also when a part is read."""
+    """A parsed connection URL. Missing parts are empty. Parsing, or reading a part, may raise ``UsageError``."""
 
     def __init__(self, text: str) -> None:
         self.scheme, rest = scheme_of(text), text.partition("://")[2]
@@ -61,7 +61,7 @@ class DatabaseUrl:
         return _decode(self._parts["password"])
 
     def host_and_port(self, address: str) -> tuple[str, str]:
-        """Split ``address``, which is the URL's address or one of several in it."""
+        """Split one of the URL's addresses into host and port."""
         parts = self._match(_HOST_AND_PORT, address)
         return _decode(parts["ipv6"] or parts["host"]), parts["port"] or ""
 

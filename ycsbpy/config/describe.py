@@ -11,7 +11,7 @@ _POWERS: dict[int, str] = {2**30: "2^30", 2**31 - 1: "2^31-1", 2**60: "2^60", 2*
 
 
 def kind_text(entry: Property, *, code: bool = False) -> str:
-    """The allowed values."""
+    """Describe a property's allowed values: its choices, or its type and range."""
     if entry.kind is Kind.CHOICE:
         return ", ".join(f"`{choice}`" if code else choice for choice in entry.choices)
     if entry.kind in (Kind.INT, Kind.FLOAT) and entry.minimum is not None and entry.maximum is not None:
@@ -24,15 +24,15 @@ def _bound(value: float) -> str:
 
 
 def missing(entry: Property) -> list[str]:
-    """The values that are not supported in this version."""
+    """Return the values of a property that this version does not support."""
     return [value for refusal in entry.refused for value in (refusal.values or ("anything but the default",))]
 
 
 def known_to(entry: Property) -> str:
-    """Which other tools have the property, as a phrase."""
+    """Return a phrase that names the other tools with this property, such as "also in go-ycsb"."""
     return f"also in {' and '.join(tool.value for tool in entry.tools)}" if entry.tools else "only here"
 
 
 def tools_text(entry: Property) -> str:
-    """Which other tools have the property, as a list."""
+    """Return the other tools that have this property, separated by commas, or "only here"."""
     return ", ".join(tool.value for tool in Tool if tool in entry.tools) or "only here"

@@ -1,5 +1,7 @@
-"""Replaces ``${name}`` in values as go-ycsb does: by the last value of that property, else by that environment
-variable, else by nothing."""
+"""Expands ``${name}`` in property values, as go-ycsb does.
+
+A reference becomes the last value of that property, else that environment variable, else an empty string.
+"""
 
 from __future__ import annotations
 
@@ -20,13 +22,16 @@ _MAX_LENGTH = 2**16
 
 
 def references(text: str) -> list[str]:
-    """The names that a text refers to."""
+    """Return the names of all ``${name}`` references in the text."""
     return _REFERENCE.findall(text)
 
 
 def expanded(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]]:
-    """Return the text without references, and for each name that was used whether it is set. ``values`` are the
-    properties. Letter case counts here, because ``table=${TABLE}`` means the variable. Raises ``ValueError``."""
+    """Expand the ``${name}`` references in ``text`` from the properties in ``values`` and the environment.
+
+    Return the expanded text, and whether each referenced name is set. Names are case-sensitive, so that
+    ``table=${TABLE}`` refers to the environment variable. Raises ``ValueError``.
+    """
     used: dict[str, bool] = {}
     count = 0
 

@@ -1,4 +1,4 @@
-"""What go-ycsb's property files mean, where that differs from the table of properties."""
+"""Compatibility with go-ycsb's property files, where their meaning differs from ycsbpy's."""
 
 from __future__ import annotations
 
@@ -21,25 +21,25 @@ __all__ = [
 
 PROGRAM = "go-ycsb"
 PROGRAM_VALUES = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
-"""What applies if ycsbpy is started under the name ``PROGRAM``."""
+"""The property defaults that apply when ycsbpy is invoked as ``go-ycsb``."""
 
 WORKLOAD_VALUES = {
     **{f"workload{letter}": {"requestdistribution": "uniform"} for letter in "abcf"},
     "workloade": {"requestdistribution": "uniform", "maxscanlength": "1"},
 }
-"""Where go-ycsb's workload files differ from the shipped ones of the same name."""
+"""The values in go-ycsb's workload files that differ from the built-in workloads of the same name."""
 
 OTHER_DATABASES = frozenset({
     "aerospike", "badger", "bolt", "cassandra", "dynamodb", "es", "etcd", "fdb", "meta_servers", "minio", "mongodb",
     "mysql", "pg", "redis", "rocksdb", "s3", "spanner", "sqlite", "tidb",
 })  # fmt: skip
-"""The names of its other databases' properties, up to the first dot."""
+"""The property prefixes of go-ycsb's databases other than TiKV."""
 
 ONLY_IN_GO_YCSB = frozenset({
     "aerospike", "badger", "boltdb", "cassandra", "dynamodb", "elastic", "fdb", "foundationdb", "minio", "pegasus",
     "rocksdb", "s3", "scylla", "spanner", "sqlite",
 })  # fmt: skip
-"""Its databases that need a plugin here."""
+"""The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
 
 _OFF_AT_ZERO = {
     "target": "0",
@@ -54,7 +54,10 @@ _UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles")
 
 
 def means_default(entry: Property, text: str) -> bool:
-    """Whether the text stands for no value. An empty address or name does not: a load would go to another place."""
+    """Return whether go-ycsb treats this value as unset, so that the default applies.
+
+    Empty addresses and names do not qualify, because a default could send a load to the wrong destination.
+    """
     if text.strip() == "0" and entry.name in _UNSET_AT_ZERO:
         return True
     is_name = entry.kind in (Kind.TEXT, Kind.PATH, Kind.LIST) and entry.name not in _UNSET_IF_EMPTY
@@ -62,7 +65,7 @@ def means_default(entry: Property, text: str) -> bool:
 
 
 def meant_text(name: str, text: str) -> str:
-    """The valid form of a number with which go-ycsb turns something off; any other text as it is."""
+    """Convert a zero or negative number, which means "off" in go-ycsb, to ycsbpy's value. Other text is unchanged."""
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
     return _OFF_AT_ZERO.get(name, text) if is_off else text

@@ -1,8 +1,8 @@
-"""Reads the files that people give us, whatever program has saved them.
+"""Reads user-supplied text files, detecting their compression and encoding.
 
-A file can be compressed with gzip, zstd, xz or bzip2, whatever its name is; ``-`` is standard input. Text is UTF-8, or
-what its byte order mark says, and lines end with LF, CR LF or CR. Bytes that are not UTF-8 become lone surrogates, so
-``text.encode(errors="surrogateescape")`` gives them back. Sizes and nesting are limited.
+A file can be compressed with gzip, zstd, xz or bzip2, regardless of its name; ``-`` is standard input. Text is UTF-8
+unless a byte order mark indicates otherwise, and lines end with LF, CR LF or CR. Invalid UTF-8 bytes become lone
+surrogates, so ``text.encode(errors="surrogateescape")`` restores them. Sizes and nesting are limited.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ __all__ = ["MAX_NESTING", "MIB", "file_name", "numbered_lines", "parse_json", "r
 
 MIB = 2**20
 MAX_NESTING = 32
-"""The most arrays and objects of JSON that can be inside each other."""
+"""The maximum nesting depth of JSON arrays and objects."""
 
 _MAX_DIGITS = 40
 _BLOCK = 2**16
@@ -36,7 +36,7 @@ _ZSTD = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 _COMPRESSIONS = {
     b"\x1f\x8b": "gzip",
     b"\x28\xb5\x2f\xfd": _ZSTD,
-    b"\x50\x2a\x4d\x18": _ZSTD,  # a frame to skip, with which pzstd begins
+    b"\x50\x2a\x4d\x18": _ZSTD,  # the skippable frame that pzstd writes first
     b"\xfd7zXZ\0": "lzma",
     b"BZh": "bz2",
 }
@@ -47,12 +47,12 @@ _ENCODINGS = {
     codecs.BOM_UTF16_BE: "utf-16",
 }
 _OUR_OTHER_OUTPUTS = {"<!doctype html>": "a web page", "*****": "the printed result", "\n✓ ": "the printed result"}
-"""How these begin."""
+"""Prefixes that identify ycsbpy's non-JSON outputs, which users may pass instead of a JSON report."""
 _MARK = "\ufeff"
 
 
 def file_name(path: str | PathLike[str]) -> str:
-    """The name of a file in messages."""
+    """Return a file's name for use in messages; ``-`` becomes "standard input"."""
     return "standard input" if str(path) == "-" else printable(str(path))
 
 
@@ -75,15 +75,17 @@ def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
 
 
 def numbered_lines(path: str | PathLike[str], longest: int) -> Generator[tuple[int, str], None, None]:
-    """The lines of a file that are not blank, each with its number and, if it has one, its newline. Only one line is in
-    memory. Raises ``UsageError``, also for a line of more than ``longest`` characters."""
+    """Yield ``(line number, line)`` for each non-blank line of a file, keeping the newline.
+
+    Only one line is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``longest`` characters.
+    """
     shown, number = file_name(path), 0
     with _opened(path, shown) as file:
         while line := file.readline(longest + 1):
             number += 1
             if len(line) > longest and line[-1] != "\n":
                 raise UsageError(f"{shown}:{number}: the line is too long; the limit is {longest / MIB:,g} MiB")
-            line = line.removeprefix(_MARK)  # files that were joined have several
+            line = line.removeprefix(_MARK)  # concatenated files have several
             if line and not line.isspace():
                 yield number, line
 
@@ -138,8 +140,10 @@ _DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_i
 
 
 class _Source(io.RawIOBase):
-    """A stream whose first bytes say what it contains, and are then read as usual. This also works for pipes. Closing
-    it leaves the stream open."""
+    """A stream wrapper that detects the format from the leading magic bytes, without consuming them.
+
+    It needs no seeking, so it works for pipes. Closing the wrapper leaves the stream open.
+    """
 
     def __init__(self, stream: Any, marks: dict[bytes, str]) -> None:
         self._stream = stream

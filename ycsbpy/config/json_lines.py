@@ -1,5 +1,4 @@
-"""Checks the members of a line of JSON. Letter case does not count in their names. Errors are ``ValueError``, and say
-what was expected."""
+"""Parses and validates JSON Lines records. Field names are case-insensitive, and errors are ``ValueError``."""
 
 from __future__ import annotations
 
@@ -18,7 +17,7 @@ _Meaning = TypeVar("_Meaning")
 
 
 def json_object(line: str) -> dict[str, Any]:
-    """The members of a line, by their names in lower case."""
+    """Parse a line as a JSON object, and convert its keys to lower case."""
     try:
         value = parse_json(line)
     except ValueError as error:
@@ -29,7 +28,7 @@ def json_object(line: str) -> dict[str, Any]:
 
 
 def member(members: Mapping[str, Any], name: str, types: tuple[type, ...], expected: str) -> Any:
-    """A member that must have one of these types."""
+    """Return a JSON field, or raise ``ValueError`` if its type is not in ``types``."""
     value = members.get(name)
     if type(value) not in types:
         raise unexpected(members, name, expected)
@@ -37,7 +36,7 @@ def member(members: Mapping[str, Any], name: str, types: tuple[type, ...], expec
 
 
 def word(members: Mapping[str, Any], name: str, meanings: Mapping[str, _Meaning]) -> _Meaning:
-    """The meaning of a member that must be one of some words, in any letter case."""
+    """Look up a JSON field's string value in ``meanings``, ignoring case. Raises ``ValueError`` if it is not there."""
     try:
         return meanings[members[name].lower()]
     except (KeyError, AttributeError):
@@ -45,6 +44,6 @@ def word(members: Mapping[str, Any], name: str, meanings: Mapping[str, _Meaning]
 
 
 def unexpected(members: Mapping[str, Any], name: str, expected: str) -> ValueError:
-    """The error for a member that is missing or wrong."""
+    """Create the error for a missing or invalid JSON field."""
     found = printable(json.dumps(members[name], ensure_ascii=False), 40) if name in members else "missing"
     return ValueError(f'"{name}" is {found}; expected {expected}')

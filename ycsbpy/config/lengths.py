@@ -28,7 +28,7 @@ _CELL = re.compile(r'[^\s,;"]+')
 
 @dataclass(frozen=True, slots=True)
 class LengthHistogram:
-    """Counts per bucket; the last count is not 0. Values of bucket b have (b + 1) * ``block_size`` bytes."""
+    """A histogram of value lengths. Values in bucket b have (b + 1) * ``block_size`` bytes. The last count is not 0."""
 
     block_size: int
     counts: tuple[int, ...]
@@ -50,7 +50,7 @@ def read_length_histogram(path: Path) -> LengthHistogram:
     number, counts = numbers[0], dict[int, int]()
     try:
         block_size = _block_size(lines[number - 1])
-        for number in numbers[1:][-1:]:  # most files end with their largest bucket, so this refuses them at once
+        for number in numbers[1:][-1:]:  # fail fast: most files end with their largest bucket
             _bucket(lines[number - 1], block_size, {})
         for number in numbers[1:]:
             bucket, count = _bucket(lines[number - 1], block_size, counts)
@@ -82,7 +82,7 @@ def _bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, in
 
 def _whole(text: str, what: str, *, minimum: int, maximum: int) -> int:
     if text.isascii() and text.isdigit() and len(text) < 20 and minimum <= (number := int(text)) <= maximum:
-        return number  # several times as fast, for a million lines
+        return number  # fast path, for files with a million lines
     try:
         value = parse_value(Kind.INT, text, Bounds(minimum=minimum, maximum=maximum))
     except ValueError as error:

@@ -3,12 +3,12 @@
 >>> masked("db.password", "hunter2"), masked("db.url", "mysql://app:hunter2@db:3306/x")
 ('***', 'mysql://app:***@db:3306/x')
 
-A secret is recognised by the name of its property, or by its place in an address. The process remembers the secrets of
-all properties that it has parsed, because a driver's error can repeat them in any form.
+A secret is recognised by the name of its property, or by its position in an address. The secrets of all parsed
+properties are registered for the whole process, because a driver's error can repeat them in any form.
 
-Masked text is for showing and storing. Compare and pass on the real values: two secrets look the same, so a
-sweep numbers them, as ``*** (1)``. In labels, image names and key prefixes, ``a:b@c`` counts as an address only with a
-scheme, a port, a path or an IP address.
+Masked text is only for display and storage. Compare and pass on the real values, because all masked secrets look the
+same; a sweep numbers them, as ``*** (1)``. In labels, image names and key prefixes, ``a:b@c`` counts as an address only
+with a scheme, a port, a path or an IP address.
 
 >>> masked("tokens", "500"), masked("label", "nightly 02:00 @rack3"), masked("env.image", "tikv:v8.1@prod")
 ('500', 'nightly 02:00 @rack3', 'tikv:v8.1@prod')
@@ -58,7 +58,7 @@ _AMOUNT = re.compile(
     r"|((?<!ac)count|length|len|size|bytes|bits|rate|ttl|timeout|rounds|retries|share|fraction|proportion)$",
     re.IGNORECASE,
 )
-"""Under such a name, a number says how many."""
+"""Matches names such as ``max_tokens``, whose numeric values are quantities rather than secrets."""
 _NUMBERS = re.compile(r"(?>[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE)
 _SWITCH = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECASE)
 _ADDRESS_NAME = re.compile(
@@ -69,7 +69,7 @@ _ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$|^databas
 _SCHEME_OR_DSN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _AFTER_SCHEME = re.compile(r"://\S*\Z")
 _SERVER = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
-"""What follows ``user:password`` if it is surely an address."""
+"""Matches an ``@host`` part that proves the preceding ``user:password`` to be credentials."""
 _TAG_OR_TIME = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
@@ -87,17 +87,20 @@ _NAME_OF_SECRET = re.compile(r"[a-z]+(?:[._][a-z]+)+")
 _PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
 _CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _SHORTEST = 4
-"""A shorter secret is masked only where its name or place shows it. Elsewhere, it is too likely something else."""
+"""The minimum length for masking a secret wherever it occurs.
+
+Shorter secrets would match unrelated text, so they are masked only by property name or position in an address.
+"""
 _UNMISTAKABLE = 7
-"""A secret of this length is masked also inside of a word."""
+"""The minimum length for masking a secret even inside a longer word."""
 
 _known: set[str] = set()
 _harmless: set[str] = set()
-"""Parts of labels and keys that look like ``:password@``. Messages can repeat them."""
+"""Substrings of labels and keys that only resemble ``:password@``, and may appear unmasked in messages."""
 
 
 def is_secret(name: str, text: str = "") -> bool:
-    """Whether a property or flag with this name, and with this value if it is known, seems to be a secret."""
+    """Return whether a property or flag appears to be a secret, judging by its name and, if given, its value."""
     if not _is_name_of_secret(name) or _SWITCH.fullmatch(text.strip()):
         return False
     return not (_AMOUNT.search(name) and _NUMBERS.fullmatch(text.strip()))
@@ -109,7 +112,7 @@ def _is_name_of_secret(name: str) -> bool:
 
 
 def resembles_secret(name: str) -> bool:
-    """Like ``is_secret``, also for a misspelt name."""
+    """Return whether a property name suggests a secret, allowing for misspellings such as ``pasword``."""
     import difflib
 
     last_word = re.split("[._-]", name.lower())[-1]
@@ -117,7 +120,10 @@ def resembles_secret(name: str) -> bool:
 
 
 def masked_unless_name(text: str) -> str:
-    """What can be shown of a ``-p`` that is not ``name=value``. MySQL's own client takes a password in that way."""
+    """Mask a ``-p`` argument that is not ``name=value``, except for a recognisable property name.
+
+    The argument may be a password, because the MySQL client takes its password with ``-p``.
+    """
     name, *rest = re.split(r"([\s:=])", text, maxsplit=1)
     if not text or (name.lower() in PROPERTY_TABLE and not resembles_secret(name)):
         return text
@@ -127,14 +133,17 @@ def masked_unless_name(text: str) -> str:
 
 
 def remember(name: str, text: str, *, secret: bool = False) -> None:
-    """Note the secrets in the value of a property. With ``secret``, the whole value is one, whatever its name is."""
+    """Register the secrets in a property's value, so that later output masks them.
+
+    With ``secret``, the whole value is a secret regardless of the property's name.
+    """
     places = set(_places(text, name))
     if _is_label(name) and not secret:
         _harmless.update(
             text[begin:end] for begin, end in _passwords(text, _PART_OF_TEXT) if (begin, end) not in places
         )
     found = [text[begin:end] for begin, end in places]
-    found += [piece for one in found for piece in re.split("[/?#@:&=,]", one)]  # parsers of addresses quote these
+    found += [piece for one in found for piece in re.split("[/?#@:&=,]", one)]  # URL parsers quote these pieces
     for value in (*found, text.strip()) if secret or is_secret(name, text) else found:
         if len(value) >= _SHORTEST and value.lower() not in ("true", "false", "none"):
             raw = value.encode(errors="replace")
@@ -144,7 +153,7 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
 
 
 def masked(name: str, text: str) -> str:
-    """The value of a property with secrets masked."""
+    """Return a property's value with its secrets masked."""
     if not text:
         return ""
     if is_secret(name, text):
@@ -155,8 +164,10 @@ def masked(name: str, text: str) -> str:
 
 
 def masked_broadly(name: str, text: str) -> str:
-    """Mask whatever has a sign of a secret, as earlier releases did. What they have stored must still be recognised, so
-    this rule must not change."""
+    """Mask a value by the broader rule of earlier releases.
+
+    The rule must not change, because values that those releases stored must still be recognised.
+    """
     if _SECRET.search(name):
         return MASK if text else ""
     return _without(text, [*_named_places(text, lambda one, _: _SECRET.search(one)), *_passwords(text, _PART_OF_VALUE)])
@@ -164,18 +175,23 @@ def masked_broadly(name: str, text: str) -> str:
 
 @lru_cache(maxsize=1024)
 def trace_of(secret: str) -> str:
-    """Lets a later command notice another value. It is stored, so it is slow to compute, and too short to single out a
-    guess."""
+    """Return a short fingerprint of a secret, so that a later command can detect a changed value.
+
+    The fingerprint is stored, so it is deliberately slow to compute and too short to confirm a guess.
+    """
     return hashlib.pbkdf2_hmac("sha256", secret.encode(errors="replace"), b"ycsbpy sweep", 20_000, 2).hex()
 
 
 def safe_text(text: str) -> str:
-    """Text from a driver, a server or a file, without secrets and without what a terminal would obey."""
+    """Mask secrets and replace terminal control characters in text from a driver, a server or a file."""
     return without_controls(_without_places(_without_known(text)))
 
 
 def safe_data(text: str) -> str:
-    """Like ``safe_text``, for text with keys and values: ``user:ann@example.com`` is no address there."""
+    """Mask registered secrets and replace control characters in text that contains database keys or values.
+
+    Unlike ``safe_text``, this does not mistake a key such as ``user:ann@example.com`` for credentials.
+    """
     return without_controls(_without_known(text))
 
 
@@ -185,7 +201,7 @@ def without_controls(text: str) -> str:
 
 
 def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> list[str]:
-    """A command line with secrets masked. ``secret`` are additional names of secret properties."""
+    """Return a command line with secrets masked. ``secret`` has additional names of secret properties."""
     shown = []
     hide_next = False
     for argument in arguments:
@@ -213,7 +229,7 @@ def _without_known(text: str) -> str:
 
 
 def _without_beginnings(text: str) -> str:
-    """Mask what is left of secrets where a long text was cut."""
+    """Mask the leading part of a secret that remains before the ellipsis of a truncated text."""
     *parts, last = re.split(r"""(['"]?…)""", text)
     for place in range(0, len(parts), 2):
         part = parts[place]
@@ -239,8 +255,10 @@ def _without(text: str, places: Iterable[tuple[int, int]]) -> str:
 
 
 def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
-    """Where secrets begin and end: in ``password=S``, ``Bearer S`` and ``user:S@host``. ``name`` is that of the
-    property; it is empty for other text."""
+    """Yield the (start, end) offsets of each secret ``S`` in ``password=S``, ``Bearer S`` and ``user:S@host``.
+
+    ``name`` is the property's name, or empty if the text is not a property value.
+    """
     yield from _named_places(text, is_secret)
     yield from (token.span(1) for token in _BEARER.finditer(text))
     for option in _MECHANISM.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
@@ -258,7 +276,7 @@ def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
 
 
 def _is_label(name: str) -> bool:
-    """Whether a property names something, like the label, an image or the prefix of keys, and is no address."""
+    """Return whether a property holds a plain name, such as a label, an image or a key prefix, not an address."""
     return not _ADDRESS_NAME.search(name) and (name in PROPERTY_TABLE or _LABEL_NAME.search(name) is not None)
 
 
@@ -277,7 +295,7 @@ def _named_places(text: str, is_hidden: Callable[[str, str], object]) -> Iterato
 
 
 def _passwords(text: str, parts: re.Pattern[str]) -> Iterator[tuple[int, int]]:
-    """Where a text has the form ``:password@``. ``parts`` finds the stretches that can be one address."""
+    """Yield the (start, end) offsets of each password in ``:password@``. ``parts`` matches the candidate addresses."""
     for part in parts.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))
         if 0 <= colon < at - 1:

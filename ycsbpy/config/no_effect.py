@@ -1,4 +1,4 @@
-"""Warnings about settings without effect. A report stores their facts, so that a sweep does not rank such values."""
+"""Warnings about settings that have no effect. Reports store the names, so that a sweep does not rank their values."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ __all__ = ["NoEffectWarning", "no_effect"]
 
 
 class NoEffectWarning(str):
-    """The text of a warning. ``reasons`` says why each of its settings has no effect."""
+    """A warning message about settings that have no effect. ``reasons`` maps each setting's name to the reason."""
 
     __slots__ = ("reasons",)
     reasons: dict[str, str]
 
 
 def no_effect(names: str | list[str], reason: str, text: str = "", *, where: str = "") -> NoEffectWarning:
-    """Make the warning for settings that were made in ``where``. A ``text`` replaces the usual sentence."""
+    """Create a warning that settings have no effect. ``where`` is their origin, and ``text`` overrides the message."""
     names = [names] if isinstance(names, str) else names
     origin = f"{where}: " if where else ""
     warning = NoEffectWarning(text or f"{origin}{', '.join(names)}: has no effect: {reason}")

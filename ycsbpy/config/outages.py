@@ -14,8 +14,10 @@ _MAX_LOAD_OUTAGE_S = 600.0
 
 
 def load_backoff(config: Config) -> tuple[float, ...]:
-    """The seconds before each retry of a transient error in a load; the last value repeats. Empty if the user has set a
-    number of retries, and under the name go-ycsb."""
+    """Return the delays in seconds before each retry of a transient load error. The last delay repeats.
+
+    The result is empty if the user set a retry limit, or if the program was invoked as go-ycsb.
+    """
     if config.as_go_ycsb or config.was_set("core_workload_insertion_retry_limit"):
         return ()
     if config.was_set("core_workload_insertion_retry_interval"):
@@ -24,13 +26,16 @@ def load_backoff(config: Config) -> tuple[float, ...]:
 
 
 def max_load_outage(config: Config) -> float:
-    """The seconds without progress after which a load gives up on a database that has responded; 0 for never."""
+    """Return how many seconds a load may stall, once the database has responded, before it aborts; 0 for no limit."""
     if load_backoff(config) and not config.was_set("giveupafter"):
         return _MAX_LOAD_OUTAGE_S
     return config.number("giveupafter")
 
 
 def max_timed_run_outage(config: Config) -> float:
-    """The same for a run with a time limit. A run that allows all errors may be meant to measure an outage."""
+    """Return how many seconds a fixed-duration run may stall before it aborts; 0 for no limit.
+
+    By default, a run that allows all errors has no limit, because it may be measuring an outage.
+    """
     allows_outage = config.as_go_ycsb or config.allowed_errors().percent == 100
     return 0.0 if allows_outage and not config.was_set("giveupafter") else config.number("giveupafter")

@@ -27,15 +27,15 @@ class OutputSettings:
     style: str = "plain"
     """The style of tables: ``plain``, ``table`` or ``json``."""
     exporter: str = "none"
-    """``text``, ``json`` or ``jsonarray`` for final figures in Java YCSB's formats, or ``none``."""
+    """The Java YCSB format of the final results: ``text``, ``json``, ``jsonarray`` or ``none``."""
     as_go_ycsb: bool = False
-    """Whether columns, names and figures are exactly those of go-ycsb."""
+    """Whether the output's columns, names and metrics match go-ycsb's exactly."""
     percentiles: tuple[float, ...] = _SHOWN
     tables_file: str = ""
     raw: bool = False
     raw_file: str = ""
     summary: bool = True
-    """Whether tables are shown."""
+    """Whether result tables are printed."""
     percentile_files: str | None = None
     """The prefix of go-ycsb's percentile files; None for no such files."""
     hgrm: str | None = None
@@ -46,7 +46,7 @@ class OutputSettings:
     logs: str | None = None
     """The prefix of interval logs per operation; None for no such files."""
     history: str = ""
-    """The file for every call and its answer."""
+    """The file that records every call and its response, for the linearizability check."""
     write_log: str = ""
     """The file for the log of acknowledged writes."""
     width: int | None = None
@@ -93,8 +93,10 @@ class OutputSettings:
 
     @property
     def stdout_is_data(self) -> bool:
-        """Whether standard output is for programs. Messages for people then go to standard error, except with the
-        go-ycsb profile, which mixes the two like go-ycsb does."""
+        """Whether standard output is reserved for machine-readable data, so that messages go to standard error.
+
+        This is never the case with the go-ycsb profile, which mixes the two as go-ycsb does.
+        """
         tables = self.summary and not self.tables_file and (self.style == "json" or self.exporter != "none")
         return not self.as_go_ycsb and (self.raw_on_stdout or tables)
 
@@ -108,7 +110,7 @@ def _warnings(config: Config) -> tuple[str, ...]:
 
 
 def _files(config: Config, *, raw: bool) -> tuple[str, str]:
-    """The file for raw lines and the file for tables."""
+    """Return the output files for raw latencies and for result tables."""
     output, raw_file, export = (
         config.text(name) for name in ("measurement.output_file", "measurement.raw.output_file", "exportfile")
     )
@@ -127,7 +129,7 @@ def _prefix(config: Config, switch: str, prefix: str) -> str | None:
 
 
 def _address(config: Config, name: str) -> tuple[str, int] | None:
-    """A host and a port. Without a host, only programs on this machine can connect."""
+    """Parse a HOST:PORT property, or return None if it is empty. The host defaults to 127.0.0.1."""
     text = config.text(name).strip()
     host, _, port = text.rpartition(":")
     if text and not (port.isascii() and port.isdigit() and int(port) < 1 << 16):

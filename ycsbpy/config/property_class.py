@@ -18,14 +18,14 @@ _NAME = re.compile(r"[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?")
 
 
 class Tool(enum.Enum):
-    """Other tools that have a property."""
+    """Another YCSB implementation that also supports a property."""
 
     GO = "go-ycsb"
     JAVA = "YCSB"
 
 
 class Section(enum.Enum):
-    """The sections of the documentation, in order."""
+    """The sections of the property reference, in order."""
 
     RECORDS = "The table and its records"
     OPERATIONS = "Operations"
@@ -38,7 +38,10 @@ class Section(enum.Enum):
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """Values that exist in other tools but not in this version: the given ``values``, or all except the default."""
+    """A rule that rejects property values which other tools support but ycsbpy does not.
+
+    It rejects the given ``values``, or all except the default if none are given. ``sentence`` is the error message.
+    """
 
     sentence: str
     values: tuple[str, ...] = ()
@@ -46,9 +49,10 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class Property:
-    """A property. ``default`` and ``example`` are written as in a properties file; None as default means unset.
+    """The definition of a configuration property: its name, type, default and description.
 
-    Raises ``ValueError`` for an invalid name or default.
+    ``default`` and ``example`` are written as in a properties file; a default of None means unset. Raises
+    ``ValueError`` for an invalid name or default.
     """
 
     name: str
@@ -65,12 +69,12 @@ class Property:
     inclusive."""
     maximum: float | None = None
     flag: str = ""
-    """The command-line flag that sets it."""
+    """The command-line flag that sets the property."""
     example: str = ""
     unset: str = ""
-    """What applies while the property is unset."""
+    """A description of the behaviour when the property is unset."""
     differs: str = ""
-    """Why the default differs from that of the other tools."""
+    """The reason why the default differs from YCSB's or go-ycsb's."""
     refused: tuple[Refusal, ...] = ()
     ignored: str = ""
     """Why the property has no effect; empty if it has one."""
@@ -79,7 +83,7 @@ class Property:
     secret: bool = False
     """Whether the value is always masked. Names such as ``db.password`` imply this."""
     affects_result: bool = True
-    """Whether it changes what is measured. A comparison then names runs that differ in it."""
+    """Whether the property affects measurements. If so, a comparison points out runs with different values."""
 
     def __post_init__(self) -> None:
         if not _NAME.fullmatch(self.name):
@@ -93,7 +97,8 @@ class Property:
                 raise ValueError(f"{self.name}: its default {error}") from None
 
     def parse(self, text: str) -> Value:
-        """Parse `text`. Raises ``ValueError`` with a reason that continues a sentence after the property's name."""
+        """Parse `text` as a value of this property. A ``ValueError``'s message is worded to follow the property
+        name."""
         if self.aliases:
             text = current_driver(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
@@ -104,7 +109,7 @@ class Property:
         return None if self.default is None else self.parse(self.default)
 
     def refusal(self, value: Value) -> str:
-        """Why `value` is not supported; empty if it is."""
+        """Return the reason why `value` is unsupported, or an empty string if it is supported."""
         for entry in self.refused:
             if value in entry.values if entry.values else value != self.default_value:
                 return entry.sentence

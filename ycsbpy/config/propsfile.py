@@ -42,7 +42,7 @@ class Entry(NamedTuple):
 
 
 def read_properties(path: Path, shown: str = "") -> list[Entry]:
-    """Read a file. `shown` is its name in error messages (default: the path).
+    r"""Read a properties file. `shown` is its name in error messages (default: the path).
 
     Raises ``UsageError`` if the file cannot be read or contains a malformed ``\\uXXXX``.
     """
@@ -57,7 +57,7 @@ def read_properties(path: Path, shown: str = "") -> list[Entry]:
 
 
 def _pipe(path: Path) -> object:
-    """What identifies a file that can be read only once; None for other files."""
+    """Return a cache key for a pipe or standard input, which can be read only once. Return None for other files."""
     if str(path) == "-":
         return sys.stdin
     try:
@@ -68,12 +68,12 @@ def _pipe(path: Path) -> object:
 
 @lru_cache(maxsize=16)
 def _read_once(path: Path, shown: str, _identity: object) -> str:
-    """A command reads its files twice: the driver that they name declares further properties."""
+    """Read a pipe and cache its text, because a command reads its files twice: first only to find the driver."""
     return read_text(path, _MAX_SIZE, shown)
 
 
 def parse_properties(text: str, shown: str = "") -> list[Entry]:
-    """All properties of a file's text in order. A name can occur more than once; the last value counts.
+    r"""Parse a properties file's text into entries, in order. A name can occur more than once; the last value wins.
 
     Raises ``UsageError`` for a malformed ``\\uXXXX``; `shown` is the file's name in that message.
     """
@@ -90,12 +90,12 @@ def parse_properties(text: str, shown: str = "") -> list[Entry]:
 
 
 def format_properties(properties: Iterable[tuple[str, str]]) -> str:
-    """Write properties, one on a line, so that ``parse_properties`` (and Java, for ASCII) reads the same ones."""
+    """Format properties one per line, escaped so that ``parse_properties`` (and Java, for ASCII) reads them back."""
     return "".join(f"{_escape(name, name=True)}={_escape(value)}\n" for name, value in properties)
 
 
 def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
-    """Lines without comments and blank lines. Continued lines are joined. Each has the number of its first line."""
+    """Yield ``(first line number, text)`` for each entry, joining continued lines and skipping comments and blanks."""
     logical, first = "", 0  # first is 0 between logical lines
     for number, natural in enumerate(_LINE_END.split(text), start=1):
         line = natural.lstrip(_BLANK)

@@ -1,4 +1,4 @@
-"""The properties for the rate of a run and for its objectives."""
+"""Defines the properties for a run's target rate and SLOs."""
 
 from __future__ import annotations
 

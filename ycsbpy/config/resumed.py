@@ -1,4 +1,4 @@
-"""Marks the properties that a continued load has taken from its stored progress."""
+"""Marks the properties that a resumed load has restored from its checkpoint."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ __all__ = ["CHANGES_KEY", "NOT_REPEATABLE", "REPEATS", "RESUME", "Resumed", "set
 
 
 class Resumed(str):
-    """The origin of such a property. Its text is only for messages."""
+    """The origin label of a property restored by ``--resume``. Code checks its type; the text is only for messages."""
 
     __slots__ = ()
 
 
 RESUME = Resumed("--resume")
 REPEATS = Resumed("--resume, which repeats records")
-"""The origin of ``insertcount`` in a scenario's load whose records may be in the database already."""
+"""The origin label of ``insertcount`` when a resumed scenario load rewrites records that may already exist."""
 NOT_REPEATABLE, CHANGES_KEY = "not_repeatable", "changes_what_it_read"
-"""The errors with which such a load refuses a statement or command, and a call on keys."""
+"""The error names with which a resumed load rejects a non-idempotent statement and a read-modify-write of a key."""
 
 
 def set_by_resume(config: Config, name: str) -> bool:

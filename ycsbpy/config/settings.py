@@ -47,13 +47,13 @@ PROPORTIONS = (
     "readmodifywriteproportion",
     "deleteproportion",
 )
-"""The properties of the mix, in the order of ``OpKind``."""
+"""The properties that define the operation mix, in the order of ``OpKind``."""
 
 YCSB_EXPONENT = 0.99
 MAX_KEY_BYTES = 8192
 """TiKV's default ``storage.max-key-size``."""
 MAX_ROW_BYTES = 64 * 2**20
-"""Eight times what TiKV accepts by default."""
+"""The maximum record size: eight times TiKV's default limit."""
 MAX_BATCH_BYTES = 256 * 2**20
 _DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
 _MAX_WAIT_DAYS = 30
@@ -63,8 +63,11 @@ _HOST_PORT = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>
 
 @dataclass(frozen=True, slots=True)
 class WorkloadSettings:
-    """The settings of the core workload. Fields are named like their properties, with ``_`` for a dot, and have their
-    values unless ``from_config`` computes them. ``proportions`` are in the order of ``OpKind``."""
+    """The settings of the core workload.
+
+    Each field mirrors the property of the same name (with ``_`` for a dot), unless ``from_config`` computes it.
+    ``proportions`` are in the order of ``OpKind``.
+    """
 
     table: str
     recordcount: int
@@ -90,7 +93,8 @@ class WorkloadSettings:
     writeallfields: bool
     dataintegrity: bool
     strict: bool = False
-    """Whether rows have stamps (``dataintegrity=strict``). Each write then replaces the whole record."""
+    """Whether each row carries a stamp that identifies its write (``dataintegrity=strict``). Writes replace whole
+    rows."""
     compressibility: float = 0.0
     keyprefix: str = "user"
     zeropadding: int = 1
@@ -99,7 +103,7 @@ class WorkloadSettings:
     shards: int = 1
     batchsize: int = 1
     go_ycsb_values: bool = False
-    """Whether ``dataintegrity`` uses go-ycsb's values."""
+    """Whether ``dataintegrity`` generates the same field values as go-ycsb."""
     warnings: tuple[str, ...] = ()
     zipfian_exponent: float = YCSB_EXPONENT
     absentreadfraction: float = 0.0
@@ -108,7 +112,7 @@ class WorkloadSettings:
     maxkeylength: int = 0
     keylengthdistribution: str = "uniform"
     has_mix: bool = True
-    """False if all proportions are 0, which only a load accepts."""
+    """Whether any operation proportion is above 0. Only a load may have none."""
 
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:
@@ -153,11 +157,11 @@ class WorkloadSettings:
 
     @property
     def largest_record(self) -> int:
-        """The most bytes that the values of a record can have."""
+        """The maximum total size of a record's field values, in bytes."""
         return len(self.fieldnames) * (self.fieldlength if self.fieldlengths is None else self.fieldlengths.longest)
 
     def source_arguments(self) -> dict[str, Any]:
-        """The keyword arguments for ``OperationSource``, except the seed. They have the names of the fields."""
+        """Return the keyword arguments for ``OperationSource``, except the seed. They are named like the fields."""
         others = ("table", "fieldlengths", "strict", "go_ycsb_values", "warnings", "has_mix")
         arguments = {field.name: getattr(self, field.name) for field in fields(self) if field.name not in others}
         lengths = self.fieldlengths
@@ -170,51 +174,54 @@ class WorkloadSettings:
 
 @dataclass(frozen=True, slots=True)
 class RunSettings:
-    """How a command runs. Times are in seconds; None means no limit or not set."""
+    """The concurrency, rate and limits of a load or run. Times are in seconds; None means unlimited or unset."""
 
     threadcount: int
     operations: int | None
     """The planned operations of all clients: the records of a load, or ``operationcount`` of a run."""
     target: float | None
-    """Operations per second of all clients together; None with ``stages``."""
+    """The target rate of all clients together, in operations per second; None if unlimited or set by ``stages``."""
     max_seconds: float | None
     warmup_seconds: float
-    """0 for no warm-up; always 0 for a load."""
+    """The warm-up duration; 0 for none, and always 0 for a load."""
     allowed_errors: AllowedErrors
     interval_seconds: float
     """Time between status lines; 0 for none."""
     shown_latency: Latency
-    """The latency in tables. Without a target it is always ``OP``, the service time."""
+    """The kind of latency that result tables show. Without a target rate, it is always ``OP``, the service time."""
     seed: int | None
-    """None for a random seed."""
+    """The seed for generating operations; None to choose one at random."""
     batch: int = 1
     """Records per operation."""
     shard: Shard = WHOLE
-    """The part that this load generator does. The other settings are those of the whole."""
+    """This load generator's part of a distributed run. The other settings describe the whole run."""
     start_at_ns: int | None = None
-    """When the first phase begins, in nanoseconds since 1970; None for at once."""
+    """The start time of the first phase, in nanoseconds since 1970; None to start immediately."""
     insert_retries: int = 0
     insert_retry_seconds: float = 3.0
     insert_from_found: bool = True
     """Whether the inserts of a run start after the existing records, rather than at ``recordcount``."""
     pre_split: int = 1
-    """The Regions into which a load first splits the table; 0 for a number that depends on the records."""
+    """The number of Regions to pre-split the table into before a load; 0 to derive it from the data size."""
     give_up_seconds: float = 60.0
     """A phase ends after this time without a successful operation; 0 for never."""
     stages: tuple[Stage, ...] = ()
-    """How the rate of a run changes; empty for a constant one."""
+    """The stages that ramp the target rate; empty for a constant rate."""
     arrivals: str = "uniform"
     catch_up: str = "burst"
     abort_seconds: float = 0.0
-    """A run ends if it misses an objective for this time; 0 for never."""
+    """How long an SLO may be missed before the run aborts; 0 to never abort."""
     warnings: tuple[str, ...] = ()
     command: Command = "run"
     label: str = ""
 
     @classmethod
     def from_config(cls, config: Config, command: Command, *, paced: bool = False) -> RunSettings:
-        """Read and check the settings for `command`. Raises ``PropertyError``, also if there is nothing to do. With
-        ``paced``, there will be a target rate, although none is set."""
+        """Read and check the settings for `command`.
+
+        ``paced`` means that the caller will supply a target rate later. Raises ``PropertyError`` for invalid settings,
+        or if there is nothing to do.
+        """
         stages, warnings = _stages(config, command)
         operations = _records_to_load(config) if command == "load" else _operations_to_run(config, staged=bool(stages))
         target = config.number("target")
@@ -266,7 +273,7 @@ class TikvSettings:
     apiversion: str
     conncount: int
     timeout_seconds: float
-    """The time limit of one operation, including retries."""
+    """The timeout of one operation, including retries."""
     ca: Path | None = None
     cert: Path | None = None
     key: Path | None = None
@@ -344,15 +351,19 @@ def _check_transactions(config: Config) -> None:
 
 
 def _key_order(config: Config) -> str:
-    """The key order for ``OperationSource``. go-ycsb hashes a number's bytes in big-endian order, Java YCSB in
-    little-endian order."""
+    """Return the key order for ``OperationSource``.
+
+    go-ycsb hashes a number's bytes in big-endian order, and Java YCSB in little-endian order.
+    """
     order = config.text("insertorder")
     return "hashed-big-endian" if order == "hashed" and config.text("profile") == "go-ycsb" else order
 
 
 def _request_distribution(config: Config) -> str:
-    """The distribution for ``OperationSource``. The profile ``exact`` turns ``zipfian`` into ``zipfian-exact``, and so
-    does another exponent than YCSB's."""
+    """Return the request distribution for ``OperationSource``.
+
+    ``zipfian`` becomes ``zipfian-exact`` with the profile ``exact``, or with an exponent other than YCSB's.
+    """
     law = config.text("requestdistribution")
     is_exact = config.text("profile") == "exact" or config.number("zipfian.exponent") != YCSB_EXPONENT
     return "zipfian-exact" if law == "zipfian" and is_exact else law
@@ -368,14 +379,14 @@ def _exponent_warnings(config: Config) -> list[str]:
 
 
 def clash(config: Config, reason: str, *names: str) -> PropertyError:
-    """Create an error about several properties. It is reported at the one that was set last."""
+    """Create an error about conflicting properties, attributed to the one with the highest precedence."""
     blamed = max(names, key=config.rank)
     said = ", ".join(_value_and_origin(config, name) for name in names)
     return error_about(names, config.error(blamed, f"{reason}: {said}"))
 
 
 def error_about(names: tuple[str, ...], error: PropertyError) -> PropertyError:
-    """Note in an error that other values of these properties could also cure it."""
+    """Record in ``error`` that changing one of the properties ``names`` could also fix it, and return the error."""
     error._properties += names  # noqa: SLF001  ours
     return error
 
@@ -416,7 +427,7 @@ def _records_to_load(config: Config) -> int:
 
 
 def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[str]]:
-    """The stages of a run, and warnings."""
+    """Parse the ``stages`` property. Return the stages and any warnings."""
     texts = config.items("stages")
     if not texts:
         return (), []
@@ -436,7 +447,7 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
 
 
 def _operations_to_run(config: Config, *, staged: bool) -> int | None:
-    """The operations of a run; None if time or stages limit it."""
+    """Return the number of operations to run, or None if only a duration or stages limit the run."""
     recordcount, _, insertcount = _records(config)
     needs_records = any(config.number(name) > 0 for name in PROPORTIONS if name != "insertproportion")
     if needs_records and recordcount == 0:
@@ -488,7 +499,7 @@ def _start_at_ns(config: Config) -> int | None:
 
 
 def _proportions(config: Config) -> tuple[float, ...]:
-    """The mix. A load needs none, and a run refuses an empty one, so reads stand in for it."""
+    """Return the weights of the operation mix. If all are 0, which only a load accepts, use reads as a placeholder."""
     weights = tuple(config.number(name) for name in PROPORTIONS)
     return weights if any(weights) else (1.0, *weights[1:])
 
@@ -504,7 +515,7 @@ def _check_batches(config: Config) -> None:
 
 
 def is_cache(config: Config) -> bool:
-    """Whether the user allows the database to evict data."""
+    """Return whether the database is treated as a cache that may evict data (``allowmisses`` above 1%)."""
     return (config.allowed_errors("allowmisses").percent or 0) > 1
 
 
@@ -559,8 +570,10 @@ def _check_strict(config: Config) -> None:
 
 
 def _most_key_bytes(config: Config) -> int:
-    """The length of the longest key that TiKV accepts. Its limit includes the prefix of a keyspace, and for
-    transactions, 9 bytes for each 8 and an end."""
+    """Return the maximum key length that TiKV accepts.
+
+    TiKV's limit includes the keyspace prefix and, for transactions, an encoding of 9 bytes per 8 plus a terminator.
+    """
     most = MAX_KEY_BYTES // 9 * 8 - 1 if config.text("tikv.type") == "txn" else MAX_KEY_BYTES
     return most - 4 if config.text("tikv.apiversion") == "V2" else most
 
@@ -632,7 +645,7 @@ def _mix_warnings(config: Config) -> list[str]:
 
 
 def _duration_warnings(config: Config, operations: int | None) -> list[str]:
-    """A warning for ``--duration 0``, with which users of sysbench expect an endless run."""
+    """Return a warning for ``--duration 0``, which sysbench users expect to run forever."""
     is_zero = config.rank("maxexecutiontime") is Rank.FLAG and config.number("maxexecutiontime") == 0
     if not is_zero or operations is None or config.rank("operationcount") > Rank.FILE:
         return []
@@ -641,7 +654,7 @@ def _duration_warnings(config: Config, operations: int | None) -> list[str]:
 
 
 def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
-    """Warnings about properties that need another one."""
+    """Return warnings for properties that have no effect without a target rate or an SLO."""
     needs = {} if paced else dict.fromkeys(("arrivals", "catchup"), "a target rate (--target or --stages)")
     if not config.items("slo"):
         needs["slo.abort"] = "an SLO (--slo)"
@@ -653,7 +666,7 @@ def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
 
 
 def _latency(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
-    """The latency to show in tables."""
+    """Return the kind of latency to show in result tables, and any warnings."""
     wanted = config.interval().latency or Latency.BOTH
     if paced:
         return wanted, []
@@ -666,8 +679,10 @@ def _latency(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
 
 
 def _interval_seconds(config: Config) -> float:
-    """The seconds of ``status.interval`` or of go-ycsb's ``measurement.interval``, whichever was set later; 0 for
-    none."""
+    """Return the seconds between status lines, or 0 for none.
+
+    The value comes from ``status.interval`` or go-ycsb's ``measurement.interval``, whichever has higher precedence.
+    """
     seconds = config.number("status.interval")
     other = config.interval().seconds
     if other is not None and config.rank("measurement.interval") >= config.rank("status.interval"):

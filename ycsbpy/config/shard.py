@@ -1,4 +1,4 @@
-"""The part of a load or run that one of several load generators does, and when all of them begin."""
+"""Divides a load or run into shards for several load generators, and parses their common start time."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MAX_SHARDS = 1000
 
 @dataclass(frozen=True, slots=True)
 class Shard:
-    """Part ``index`` of ``count``, counted from 0. It has the operations ``index``, ``index + count``, and so on."""
+    """One load generator's part of a job: operations ``index``, ``index + count``, and so on, counted from 0."""
 
     index: int = 0
     count: int = 1
@@ -40,16 +40,16 @@ class Shard:
         return self.count == 1
 
     def share(self, total: int) -> int:
-        """How many of the numbers from 0 to ``total`` (exclusive) belong to this shard."""
+        """Return how many of the first ``total`` operations belong to this shard."""
         return (total - self.index + self.count - 1) // self.count
 
     def numbers(self, first: int, count: int) -> range:
-        """The numbers of the whole for ``count`` operations of this shard, from its operation ``first`` on."""
+        """Return the global numbers of ``count`` operations of this shard, starting at its local number ``first``."""
         return range(self.index + first * self.count, self.index + (first + count) * self.count, self.count)
 
 
 WHOLE = Shard()
-"""The only part of a load or run that is not divided."""
+"""The single shard of a load or run that is not distributed."""
 
 
 def start_time_ns(text: str) -> int:

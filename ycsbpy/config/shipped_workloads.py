@@ -20,26 +20,26 @@ SYSBENCH_TESTS = {
     **{f"oltp_{test}": test for test in _OLTP_TESTS},
     **{test: test for test in ("select_random_points", "select_random_ranges")},
 }
-"""sysbench's names, which stand for the model ``oltp`` with this value of its parameter ``test``."""
+"""Maps sysbench's test names to values of the ``test`` parameter of the built-in ``oltp`` scenario."""
 
 
 def shipped_workload(name: str) -> Path | None:
-    """The path of the shipped workload file ``name``; None if there is none."""
+    """Return the path of the built-in workload file ``name``, or None if there is none."""
     return next((folder / name for folder in _FOLDERS if name in _names(folder)), None)
 
 
 def shipped_workloads() -> list[str]:
-    """Names of all shipped workload files, sorted."""
+    """Return the sorted names of all built-in workload files."""
     return sorted({name for folder in _FOLDERS for name in _names(folder)})
 
 
 def shipped_models() -> dict[str, Path]:
-    """The files of the shipped scenarios, by their names without ``.py``."""
+    """Return the paths of the built-in scenarios, keyed by name without ``.py``."""
     return {path.stem: path for folder in reversed(_FOLDERS) for path in sorted(folder.glob("*.py"))}
 
 
 def is_script(name: str) -> bool:
-    """Whether this names a Python file or a shipped model, and not a file of properties."""
+    """Return whether ``name`` is a Python file or a built-in scenario, rather than a properties file."""
     is_model = name in SYSBENCH_TESTS or name in shipped_models()
     return name.lower().endswith(".py") or (is_model and not Path(name).is_file())
 

@@ -1,4 +1,4 @@
-"""Parses the stages of a load, such as ``30s:1000, 2m:5000, 1m:0``: how the rate changes over time.
+"""Parses a schedule of target rates, such as ``30s:1000, 2m:5000, 1m:0``.
 
 The rate begins at 0. In each stage, it changes linearly to the given rate. A stage of 0 seconds is a step.
 """
@@ -18,7 +18,7 @@ MAX_RATE = 1e9
 
 
 class Stage(NamedTuple):
-    """A part of a run: its length, and the rate in records per second at its start and at its end."""
+    """One linear ramp of the target rate: its duration, and its start and end rates in records per second."""
 
     seconds: float
     start: float
@@ -46,6 +46,6 @@ def parse_stages(items: Sequence[str]) -> tuple[Stage, ...]:
 
 
 def mean_rate(stages: Sequence[Stage]) -> float:
-    """The average rate in records per second; 0 without stages."""
+    """Return the time-weighted average rate in records per second, or 0 without stages."""
     seconds = sum(stage.seconds for stage in stages)
     return sum(stage.seconds * (stage.start + stage.end) / 2 for stage in stages) / seconds if seconds else 0.0

@@ -1,4 +1,4 @@
-"""The properties that say how TiKV is reached."""
+"""Defines the properties of the TiKV client and its connections."""
 
 from __future__ import annotations
 

@@ -69,7 +69,9 @@ def file_problem(ca: Path, cert: Path | None = None, key: Path | None = None) ->
 
 def connection_problem(details: str, *, tls: bool, for_tls: str = "tikv.ca, --ca") -> tuple[str, str]:
     """Extract the server's address (or an empty string) and the cause from gRPC's message about a failed connection.
-    ``tls`` tells whether this client used TLS, and ``for_tls`` how users switch it on."""
+
+    ``tls`` is whether this client used TLS. ``for_tls`` names the settings that enable TLS, for the message.
+    """
     line = " ".join(details.split())
     match = _LAST_ERROR.search(line)
     address, rest = (unquote(match["address"]), match["rest"]) if match else ("", line)

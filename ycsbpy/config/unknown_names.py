@@ -1,4 +1,4 @@
-"""Says which property somebody meant by a name that does not exist."""
+"""Suggests the intended property for an unknown property name."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _OTHER_WORDS = {
     "tikv.conncount": ("connections",),
 }
 _LEAST_SIMILARITY = 0.7
-"""Less similar names share only a few letters, as ``smile`` and ``silence`` do."""
+"""The minimum similarity for a suggestion. Below it, names share only a few letters, like ``smile`` and ``silence``."""
 _TYPO_SIMILARITY = 0.85
 _SEPARATOR = re.compile(r"[._-]")
 
@@ -51,8 +51,10 @@ _TLS_ENDINGS = {
     "(use|require)(ssl|tls)|(ssl|tls)mode": ("sslmode", "tls"),
     "ssl(disabled|verify.*)": ("sslmode",),
 }
-"""Patterns for the TLS options of other clients, without separators, and what our databases call these options.
-Similar spelling is no guide here: ``ssl_ca`` is closer to ``sslcert`` than to ``sslrootcert``."""
+"""Maps patterns for other clients' TLS options (without separators) to the option names of ycsbpy's drivers.
+
+Spelling similarity would mislead here: ``ssl_ca`` is closer to ``sslcert`` than to ``sslrootcert``.
+"""
 _PYTHON_ARGUMENTS = {
     "save": ("report", "json", "html", "out", "output"),
     "database": ("db", "url", "uri", "dsn"),
@@ -62,7 +64,7 @@ _PYTHON_ARGUMENTS = {
     "baseline": (),
     "fail_on": (),
 }
-"""Arguments of ``ycsbpy.run`` that are not properties, with the flags and other words that users try for them."""
+"""The arguments of ``ycsbpy.run`` that are not properties, each with the synonyms that users may try."""
 _IN_JAVA_YCSB = {
     "db.driver": "leave it out, because the database's name selects the driver",
     "db.batchsize": "write batch.size",
@@ -74,13 +76,14 @@ _JDBC_PREFIXES = ("db", "jdbc")
 
 
 class Misnomer(Property):
-    """A name that only other tools have for a property of the chosen database. It stays unknown, and its ``meaning``
-    says what to write instead."""
+    """A database property that only other tools have. It is rejected as unknown, with ``meaning`` as the hint."""
 
 
 def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
-    """``'; did you mean "…"?'``, or an empty string. Names of flags and usual words for a property come before
-    similar spellings. ``extra`` is the argument of ``load_config``."""
+    """Return a hint for an unknown property, such as ``'; did you mean "…"?'``, or an empty string.
+
+    Flag names and common synonyms take priority over similar spellings. ``extra`` has the driver's properties.
+    """
     if name.startswith((";", "//", "[")):
         return "; a comment begins with #"
     if name in ("workers", "report", "json", "baseline", "junit"):  # only scenarios have the property workers
@@ -94,7 +97,7 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
 
 
 def hint_for_argument(name: str) -> str:
-    """The hint for an unknown keyword in Python that stands for another argument, or an empty string."""
+    """Return a hint if an unknown Python keyword resembles an argument of ``ycsbpy.run``, else an empty string."""
     if name in (*_PYTHON_ARGUMENTS, "junit"):
         return f"; {name}= is an argument of some functions, such as ycsbpy.run"
     for argument, words in _PYTHON_ARGUMENTS.items():
@@ -104,7 +107,7 @@ def hint_for_argument(name: str) -> str:
 
 
 def meant_property(name: str, table: Mapping[str, Property]) -> str:
-    """The property for which a name is a flag, a usual word, or the same word with other separators; or nothing."""
+    """Return the property that ``name`` matches as a flag, as a synonym or ignoring separators; "" if there is none."""
     effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
     meanings = {word: meant for meant, words in _OTHER_WORDS.items() for word in words}
     if "warehouses" in table:  # the size of TPC-C
@@ -120,7 +123,7 @@ def meant_property(name: str, table: Mapping[str, Property]) -> str:
 
 
 def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
-    """For what Java YCSB and other clients call the properties of the database that has the ``extra`` properties."""
+    """Return a hint if ``name`` is another client's name for one of the driver properties in ``extra``."""
     if advice := _IN_JAVA_YCSB.get(name):
         return f"; {advice}"
     prefix, _, ending = name.partition(".")
@@ -143,7 +146,7 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
 
 
 def _other_endings(ending: str) -> tuple[str, ...]:
-    """What our databases may call an option of another client, without their prefix."""
+    """Return the names that ycsbpy's drivers may use for another client's option, without the database prefix."""
     for pattern, endings in _TLS_ENDINGS.items():
         if re.fullmatch(pattern, _plain(ending)):
             return endings

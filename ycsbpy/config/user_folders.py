@@ -9,12 +9,12 @@ __all__ = ["config_folder", "state_folder"]
 
 
 def state_folder() -> Path:
-    """``$XDG_STATE_HOME/ycsbpy``, for playgrounds and the shell's history. It may not exist yet."""
+    """Return ``$XDG_STATE_HOME/ycsbpy``, which holds playgrounds and the shell history. It may not exist yet."""
     return _base("XDG_STATE_HOME", ".local/state") / "ycsbpy"
 
 
 def config_folder() -> Path:
-    """``$XDG_CONFIG_HOME/ycsbpy``, for the user's properties file. It may not exist yet."""
+    """Return ``$XDG_CONFIG_HOME/ycsbpy``, which holds the user's properties file. It may not exist yet."""
     return _base("XDG_CONFIG_HOME", ".config") / "ycsbpy"
 
 

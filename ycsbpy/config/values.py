@@ -34,7 +34,7 @@ __all__ = [
 
 
 class Kind(enum.Enum):
-    """The kind of a property's value, with its name in the documentation."""
+    """The data type of a property. Each member's value is the type's description in the documentation."""
 
     INT = "whole number"
     FLOAT = "number"
@@ -50,12 +50,12 @@ class Kind(enum.Enum):
 
 
 class Latency(enum.StrEnum):
-    """The latency that a table shows, named as in Java YCSB."""
+    """The kind of latency that result tables show, named as in Java YCSB."""
 
     OP = "op"
-    """Service time: from sending the request to its answer."""
+    """Service time: from sending the request until the response arrives."""
     INTENDED = "intended"
-    """Response time: from the scheduled start to the answer."""
+    """Response time: from the scheduled start until the response arrives."""
     BOTH = "both"
 
 
@@ -81,7 +81,7 @@ class AllowedErrors:
     percent: float | None = None
 
     def allows(self, errors: int, started: int) -> bool:
-        """Whether `errors` failed or unknown operations among `started` are allowed."""
+        """Return whether `errors` failed or unknown operations out of `started` are within the limit."""
         if self.percent is None:
             return errors <= self.count
         return errors * 100 <= self.percent * started
@@ -102,8 +102,8 @@ _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "
 _SECONDS = {"d": 86400.0, "h": 3600.0, "min": 60.0, "ms": 1e-3, "m": 60.0, "sec": 1.0, "s": 1.0, "us": 1e-6, "µs": 1e-6}
 _DURATION_PART = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS)}) ?")
 _DURATION = re.compile(f"(?:{_DURATION_PART.pattern})+")
-_LONGEST_TIME = 1e8  # seconds
-_LONGEST_NUMBER = 64  # characters; int() has a limit as well
+_LONGEST_TIME = 1e8
+_LONGEST_NUMBER = 64  # int() has a limit as well
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +120,7 @@ def parse_value(kind: Kind, text: str, bounds: Bounds = Bounds()) -> Value:
 
     Surrounding white space is removed, except for texts.
     """
-    text = str.__str__(text)  # native code takes no subclass, such as Placed or a member of an enumeration
+    text = str.__str__(text)  # native code rejects subclasses of str, such as Placed or enum members
     return _PARSERS[kind](text if kind is Kind.TEXT else text.strip(), bounds)
 
 
@@ -170,7 +170,7 @@ def _integer(text: str, bounds: Bounds) -> int:
 
 
 def _meant_integer(text: str) -> int | None:
-    """The whole number that the user probably meant by ``1e3``, ``1000.0``, ``1,000``, ``1_000`` or ``1k``."""
+    """Guess the integer that the user meant by ``1e3``, ``1000.0``, ``1,000``, ``1_000`` or ``1k``."""
     if len(text) > _LONGEST_NUMBER:
         return None
     if _GROUPED.fullmatch(text):
@@ -206,7 +206,7 @@ def _number(text: str, bounds: Bounds) -> float:
 
 
 def _meant_number(text: str) -> str | None:
-    """The number that the user probably meant by ``95%`` or ``0,95``."""
+    """Guess the number that the user meant by ``95%`` or ``0,95``."""
     if text.endswith("%") and _NUMBER.fullmatch(text[:-1].strip()):
         return shown(float(text[:-1]) / 100)
     if text.count(",") == 1 and _NUMBER.fullmatch(pointed := text.replace(",", ".")):
