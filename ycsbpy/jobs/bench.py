@@ -1,10 +1,10 @@
 """Executes one load or run in three steps, and returns its report.
 
-1. Validate the job without a server (``job_checks``).
-2. Connect, and validate it against the server with reads only (``server_checks``).
-3. Prepare the table and run the phases (``prepare_table``, ``job_phases``).
+1. Validate the job without a server (``jobs/job_checks.py``).
+2. Connect, and validate it against the server with reads only (``jobs/server_checks.py``).
+3. Prepare the table and run the phases (``jobs/prepare_table.py``, ``jobs/job_phases.py``).
 
-So nothing is written until every check has passed. With workers, each of them takes these steps too (``on_workers``).
+So nothing is written until every check has passed. Each worker takes these steps too (``jobs/on_workers.py``).
 """
 
 from __future__ import annotations

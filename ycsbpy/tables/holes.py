@@ -2,8 +2,8 @@
 
 A restart or failover loses the most recent writes, and a load writes records in numerical order. So the lost records
 form a *hole* that ends where the failure happened. The search reads every record around that position, in both
-directions, until it finds a long *stretch* without a missing record. The cost depends on the size of the holes, not of
-the table.
+directions, until it has passed a *margin* of consecutive existing records. The cost depends on the size of the holes,
+not of the table.
 """
 
 from __future__ import annotations
@@ -167,7 +167,7 @@ class HoleSearch:
     async def _read_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
         """Scan for missing records upward (1) or downward (-1) from ``start``, and return where the scan stopped.
 
-        Read ``at_least`` records, and continue until enough consecutive records exist. Add the findings to ``holes``.
+        Read ``at_least`` records, and continue until enough consecutive records exist.
         """
         room = (limit - start) * direction
         distance, wanted = 0, at_least + self._stretch

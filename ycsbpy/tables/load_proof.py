@@ -2,7 +2,7 @@
 
 A scenario's records cannot be looked up. Only two things prove that they exist: a load without any sign of a failover,
 or a batch log that is committed together with the records. After a possible failover, a load without a batch log resets
-its checkpoint to the start (``load_progress``).
+its checkpoint to the start.
 
 Without the log, ``--resume`` must rewrite records that may already exist. It then rejects every call that is not
 idempotent (``scenario/repeating.py``).

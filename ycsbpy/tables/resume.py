@@ -1,7 +1,7 @@
 """Works out how to resume an interrupted load: with which properties, and from which record.
 
 A resumed load rewrites a few records: those since the last checkpoint, and those that were in flight. Before that, it
-rewrites any earlier records that the database has lost (``holes``).
+rewrites any earlier records that the database has lost (``tables/holes.py``).
 """
 
 from __future__ import annotations
