@@ -1,6 +1,6 @@
-"""Finds what the owner has given a table of MySQL, MariaDB or TiDB, in the answer to ``SHOW CREATE TABLE``.
+"""Parses ``SHOW CREATE TABLE`` on MySQL, MariaDB and TiDB for customisations such as partitions, indexes and options.
 
-Every option that a plain table lacks is named as the server writes it, so options of other servers need no code.
+Non-default options are reported verbatim, so the options of other servers need no extra code.
 """
 
 from __future__ import annotations
@@ -16,14 +16,15 @@ NONCLUSTERED = "a NONCLUSTERED primary key"
 
 _TEXT = r"'(?:[^'\\]|\\.|'')*'"
 _FREE_TEXTS = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_TEXT}", re.DOTALL)
-"""A CONNECTION can have a password."""
+"""Matches the COMMENT and CONNECTION strings, which are removed before parsing. A CONNECTION can contain a password."""
 _VERSION_MARKS = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
 _USUAL_OPTIONS = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
 _INDEX = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
 
 
 def design_of(definition: str, usual_engine: str) -> Design:
-    """Read a table's design from its definition. ``usual_engine`` is the one that a new table would get."""
+    """Parse a table's customisations from its ``CREATE TABLE`` text. The storage engine counts only if it is not the
+    default."""
     plain = _VERSION_MARKS.sub("", _FREE_TEXTS.sub("", definition))
     body, _, rest = plain.partition("\n)")
     options, _, partitions = rest.partition("PARTITION BY ")
@@ -49,7 +50,7 @@ def design_of(definition: str, usual_engine: str) -> Design:
 
 
 def _partitions_text(clause: str) -> str:
-    """A text such as ``4 partitions by key``. ``clause`` follows ``PARTITION BY``."""
+    """Summarise the clause after ``PARTITION BY``, for example as ``4 partitions by key``."""
     method = re.split(r"[\s(]", clause.removeprefix("LINEAR "))[0].lower()
     number = re.search(r"\bPARTITIONS (\d+)", clause)
     count = int(number[1]) if number else len(re.findall(r"\bPARTITION ", clause))

@@ -1,4 +1,4 @@
-"""MySQL, MariaDB and TiDB, through asyncmy."""
+"""The driver for MySQL, MariaDB and TiDB, based on asyncmy."""
 
 from __future__ import annotations
 
@@ -70,12 +70,12 @@ _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isi
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
 _ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.NAMES}
 _NOT_APPLIED = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED})
-"""Errors with the general SQLSTATE that prove a failure: a full table, a lock that was not free, and values that a
-column cannot hold or needs."""
+"""Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout, and
+missing or invalid column values."""
 _WRONG_SERVER = {1047: "unknown_com_error", 1290: "option_prevents_statement", 1792: "mysql_1792", 1836: "mysql_1836"}
-"""The errors of a server that only reads, and of a node of Galera that is not ready. They prove a failure."""
+"""The errors from a read-only server or a Galera node that is not ready. They prove that the write was not applied."""
 _CLOSING = frozenset({1927, 4031})
-"""The server ends the connection after these, and after SQLSTATE 08."""
+"""The error codes after which the server closes the connection, in addition to SQLSTATE class 08."""
 _TEXT_TYPE = re.compile(
     r"(?P<name>(?:var)?(?:char|binary)|(?P<size>tiny|medium|long|)(?:text|blob))\b(?:\((?P<length>[0-9]+)\))?"
 )
@@ -93,11 +93,11 @@ _MARK_OR_NAME = re.compile(r"\?|(`[^`]*`)")
 _CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _MOST_COLUMNS = 1017
 _INNODB_POINTER = 22
-"""What stays in a row of a value that InnoDB has moved to a page of its own."""
+"""The bytes that remain in an InnoDB row for a value stored off-page."""
 _INNODB_NEVER_MOVED = 40
-"""Values of up to this many bytes always stay in their row."""
+"""InnoDB always stores values of up to this many bytes in the row."""
 _INNODB_SHORT_COLUMN = 255
-"""So do those of a VARCHAR that holds at most this many bytes."""
+"""InnoDB always stores a VARCHAR in the row if its declared size is at most this many bytes."""
 
 
 class _Mysql(Dialect):
@@ -109,9 +109,9 @@ class _Mysql(Dialect):
     find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup = USUAL_SETUP
     is_tidb = False
-    """Known after ``identify``."""
+    """Whether the server is TiDB. Set by ``identify``."""
     who_am_i = ""
-    """The query for a connection's session, if the server is known to answer it."""
+    """The query that identifies a connection's session; empty unless the server is known to support it."""
     _are_variables_checked = False
 
     def __init__(self, config: Config) -> None:
@@ -130,7 +130,7 @@ class _Mysql(Dialect):
         self._ignores_case = False
         self._most_columns = 4096
         self._page_bytes = 0
-        """The size of InnoDB's pages, if new tables are InnoDB's."""
+        """InnoDB's page size, or 0 if InnoDB is not the default storage engine."""
         self._is_strict = False
         self._character_bytes = 1
         self._tidb_row_bytes = 0
@@ -150,9 +150,9 @@ class _Mysql(Dialect):
             password=login.password.encode(),
             database=login.database,
             ssl=self.tls,
-            autocommit=None,  # the library would trust the answer to the login
+            autocommit=None,  # the library would trust the login response
             use_unicode=False,
-            client_flag=CLIENT.FOUND_ROWS,  # an update that changes nothing has still found its record
+            client_flag=CLIENT.FOUND_ROWS,  # count matched rows, even if unchanged
             allow_public_key_retrieval=True,  # as Go's library does, for MySQL's passwords without TLS
         )
         try:
@@ -177,7 +177,7 @@ class _Mysql(Dialect):
         return connection
 
     async def name_session(self, connection: SqlConnection) -> None:
-        """Ask which session a connection has. If the server tells it, all later connections ask too."""
+        """Identify the connection's server session. If that succeeds, all later connections do the same at login."""
         assert isinstance(connection, MysqlConnection)
         for who_am_i in (WHO_AM_I, WHO_AM_I_IN_CLUSTER) if self.is_tidb else (WHO_AM_I,):
             await _name_session(connection, who_am_i)
@@ -191,7 +191,7 @@ class _Mysql(Dialect):
         self.kill(connection.host, connection.port, connection.session)
 
     def kill(self, host: str, port: int, session: SessionName | None) -> None:
-        """End a session of ours in the background."""
+        """Kill one of this driver's sessions in the background."""
 
         async def connect() -> tuple[SqlConnection, SessionName | None]:
             try:
@@ -218,7 +218,7 @@ class _Mysql(Dialect):
         await set_up(status_after, statements)
 
     async def correct_sessions(self, connection: SqlConnection) -> None:
-        """Find out what else this session and all later ones need."""
+        """Detect and fix unusual session defaults, for this connection and all later ones."""
         assert isinstance(connection, MysqlConnection)
         for state in await query_texts(connection, STATE):
             needed = corrections(*state)
@@ -263,14 +263,14 @@ class _Mysql(Dialect):
         ((self._version,),) = await query_texts(connection, "SELECT VERSION()")
         self.learn(self._version, {})
         assert isinstance(connection, MysqlConnection)
-        connection.place = self.place_at(connection.host, connection.port)  # the server may have another name now
+        connection.place = self.place_at(connection.host, connection.port)  # the label may now say TiDB
         return server_name(safe_text(self._version))
 
     async def read_limits(self, connection: SqlConnection) -> None:
         self.learn(self._version, {name: value for name, value, *_ in await query_texts(connection, _VARIABLES)})
 
     def learn(self, version: str, variables: Mapping[str, str]) -> None:
-        """Take the server's limits from those of its variables that it has."""
+        """Set the server's type and limits from its version string and whichever variables it has."""
         self.is_tidb = "-TiDB-" in version
         self._ignores_case = whole_number(variables.get("lower_case_table_names")) != 0
         self.statement_bytes = whole_number(variables.get("max_allowed_packet")) or self.statement_bytes
@@ -309,7 +309,7 @@ class _Mysql(Dialect):
         return f"VARCHAR({length}) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
 
     def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
-        """REPLACE would need the right to delete."""
+        """Return the upsert clause. REPLACE is not used, because it requires the DELETE privilege."""
         return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
     async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
@@ -332,7 +332,7 @@ class _Mysql(Dialect):
     async def design(self, connection: SqlConnection, table: TableName) -> Design:
         ((_, definition, *_),) = await query_texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
         design = design_of(definition, self._usual_engine)
-        if not self.is_tidb:  # which has no triggers
+        if not self.is_tidb:  # TiDB has no triggers
             has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
             return replace(design, traits=(*design.traits, "triggers")) if has_trigger else design
         return self._key.applied_to(design, definition)
@@ -341,7 +341,7 @@ class _Mysql(Dialect):
         return self._key.why_not_met(design) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
-        """The statement is sent as text. TiDB 6.0 to 6.4 close the connection if an EXPLAIN is prepared."""
+        """Run EXPLAIN as plain text, because TiDB 6.0 to 6.4 close the connection if it is prepared."""
         await connection.command("EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
 
     def too_wide(self, count: int, length: int) -> str:
@@ -372,18 +372,25 @@ class _Mysql(Dialect):
         )
 
     def _fits_in_row(self, count: int, each: int) -> bool:
-        """Whether ``count`` fields of ``each`` bytes fit into a row of InnoDB. A row has half a page. Its header has a
-        bit for each field, and with a usual key about 50 bytes more."""
+        """Return whether ``count`` fields of the given size fit into an InnoDB row.
+
+        A row may use half a page. The overhead is one bit per field, plus about 50 bytes with a typical key.
+        """
         return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
     async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
-        """MySQL assumes that each value stays in the row with up to 40 bytes."""
+        """Raise ``NotSupportedError`` if the table is too wide for ``innodb_strict_mode``, and the user may not disable
+        that mode.
+
+        In strict mode, MySQL assumes that up to 40 bytes of each value stay in the row.
+        """
         in_row = min(length * self._character_bytes, _INNODB_NEVER_MOVED) + 1
         if self._is_strict and not self._fits_in_row(count, in_row):
-            await _set_strict_mode(connection, "ON", count)  # it changes nothing, but needs the same right
+            await _set_strict_mode(connection, "ON", count)  # a no-op that needs the same privilege
 
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
-        """The server checks rights when it prepares a statement. TiDB does so only when it runs one."""
+        """Test the CREATE privilege by preparing the statement. Always true on TiDB, which checks privileges only at
+        execution."""
         assert isinstance(connection, MysqlConnection)
         if self.is_tidb:
             return True
@@ -396,14 +403,14 @@ class _Mysql(Dialect):
         return True
 
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
-        """The fields are VARCHAR as in go-ycsb, if rows can be that wide."""
+        """Create the YCSB table, with VARCHAR fields as in go-ycsb, or LONGTEXT fields if the row would be too wide."""
         needs_moving = not self._fits_in_row(len(fields), length + 1)
         as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key.option)
         if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _create_if_fits(connection, as_in_go):
             return
         long_type = "LONGTEXT"
         if needs_moving and length <= _INNODB_NEVER_MOVED:
-            long_type += " CHARACTER SET utf16"  # with two bytes for each character, values are long enough to be moved
+            long_type += " CHARACTER SET utf16"  # doubles the size, so that values can be stored off-page
         definition = self.definition(table, fields, long_type, self._key.option)
         if await _create_if_fits(connection, definition):
             return
@@ -427,7 +434,7 @@ async def _set_strict_mode(connection: SqlConnection, value: str, count: int) ->
 
 
 async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
-    """Create a table, unless its rows would be too wide."""
+    """Try to create a table. Return false if the server rejects its rows as too wide."""
     try:
         await connection.command(definition)
     except MySQLError as error:
@@ -438,7 +445,7 @@ async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
 
 
 def _column(kind: str, *, is_required: bool) -> Column:
-    """Describe a column by its type. The server itself takes the padding from a CHAR."""
+    """Parse a column's SQL type. CHAR does not count as padded, because the server strips its padding."""
     text = _TEXT_TYPE.match(kind)
     if text is None:
         return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
@@ -447,7 +454,7 @@ def _column(kind: str, *, is_required: bool) -> Column:
 
 
 def server_name(version: str) -> str:
-    """The product and its version, from the answer to ``VERSION()``."""
+    """Extract the product name and version from the result of ``VERSION()``."""
     if "-TiDB-" in version:
         return f"TiDB {version.partition('-TiDB-')[2]}"
     if "-MariaDB" in version:
@@ -464,7 +471,7 @@ class MysqlPath(SqlPath):
         self._failures: Counter[int] = Counter()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
-        """After a failure, the connection tries the next server."""
+        """Connect and log in for the native engine. After a failure, the next attempt goes to the next server."""
         host, port = self._dialect.address_of(number, self._failures[number])
         self._failures[number] += 1
         with self._dialect.trying(host, port):
@@ -537,7 +544,7 @@ class MysqlDriver(SqlDriver):
 
     @property
     def is_tidb(self) -> bool:
-        """Known when the driver is open."""
+        """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
     def checks(self, intent: Intent) -> Checks:

@@ -1,7 +1,7 @@
-"""Finds out when MySQL and MariaDB acknowledge a write to one table in our session.
+"""Determines how durable a write is when MySQL or MariaDB acknowledges it.
 
-The settings of the binary log and of semi-synchronous replication do not show whether they apply to a write. Filters
-are hidden from most users, and a source that has waited too long goes on alone. So the counters of the phase must
+The binary log and semi-synchronous replication settings do not prove that they apply to a write. Filters are hidden
+from most users, and a source falls back to asynchronous replication after a timeout. So the phase's counters must
 confirm these settings.
 """
 
@@ -23,12 +23,12 @@ _REPLICAS_TO_WAIT_FOR = {
     "master": "rpl_semi_sync_master_wait_for_slave_count",
     "source": "rpl_semi_sync_source_wait_for_replica_count",
 }
-"""The name of this variable, for the old and the new word for a source."""
+"""The variable that holds the number of semi-synchronous replicas to wait for, in MySQL's old and new terminology."""
 _NEVER_SYNCED = ("MEMORY", "MyISAM")
 _ON_THIS_SERVER = (*_NEVER_SYNCED, "InnoDB", "Aria", "ROCKSDB")
-"""Other engines, such as NDB and Spider, may keep their rows on other servers."""
+"""The storage engines that store rows locally. Others, such as NDB and Spider, may store them on other servers."""
 _CLOUD_VERSIONS = ("-google", "-azure")
-"""Like RDS, Cloud SQL and Azure can mirror the disk into another zone."""
+"""The version suffixes of Cloud SQL and Azure, which, like RDS, can mirror the disk to another zone."""
 
 COUNTERS: Table = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
@@ -65,16 +65,17 @@ class _Copies(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Writes:
-    """The settings that decide when a write to one table is acknowledged.
+    """The settings that determine the durability of acknowledged writes to one table.
 
-    ``engine`` is that of the table, and ``variables`` are those of our session."""
+    ``engine`` is the table's storage engine, and ``variables`` are the benchmark's session variables.
+    """
 
     engine: str
     variables: Mapping[str, str]
     status: Mapping[str, str]
 
     def setup(self) -> Setup:
-        """What the settings promise."""
+        """Return the durability that the settings imply, before the counters confirm it."""
         if "aurora_version" in self.variables:  # it has its own storage
             return Setup()
         engine, binlog, copies = self._engine_syncs(), self._binlog_syncs(), self._copies()
@@ -86,7 +87,7 @@ class Writes:
         )
 
     def confirm(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
-        """Take back those promises that the growth of the ``COUNTERS`` does not bear out."""
+        """Downgrade the durability guarantees in ``setup`` that the phase's counter deltas do not confirm."""
         if setup.syncs and not self._engine_syncs().waits and not growth.get("binlog_use"):
             setup = replace(setup, syncs=None)
         role = self._semi_sync_role()
@@ -128,7 +129,7 @@ class Writes:
         return _Copies(1 + int(self.variables.get(_REPLICAS_TO_WAIT_FOR[role], 1)), settings)
 
     def _may_have_other_copies(self) -> bool:
-        """Whether a write may reach other servers in a way that is not counted here."""
+        """Return whether writes may be replicated by means other than semi-synchronous replication."""
         is_galera = self.status.get("wsrep_cluster_size", "0") != "0"
         is_group = bool(self.variables.get("group_replication_group_name"))
         is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
@@ -136,7 +137,8 @@ class Writes:
         return is_galera or is_group or may_mirror_disk or self.engine not in _ON_THIS_SERVER
 
     def _semi_sync_role(self) -> str:
-        """The server's word for a source, if our writes are meant to wait for a replica; otherwise empty."""
+        """Return ``master`` or ``source``, as used in the server's variable names, if semi-synchronous replication is
+        on; otherwise an empty string."""
         if not (self._is_on("log_bin") and self._is_on("sql_log_bin")):
             return ""
         return next((role for role in _REPLICAS_TO_WAIT_FOR if self._is_on(f"rpl_semi_sync_{role}_enabled")), "")

@@ -1,4 +1,4 @@
-"""The names and URLs of MySQL, MariaDB and TiDB."""
+"""The registry entry and URL syntax for MySQL, MariaDB and TiDB."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 __all__ = ["MYSQL"]
 
 _VARIABLES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "transaction_", "tx_")
-"""No client has options with such names, so these session variables need no ``session.`` in a URL."""
+"""The prefixes of session variables that need no ``session.`` in a URL, because no client option starts with them."""
 
 
 def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:

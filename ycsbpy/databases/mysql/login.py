@@ -1,5 +1,4 @@
-"""The login of the native engine's connections to MySQL, MariaDB and TiDB, and the remedies for logins that fail on
-either path. asyncmy computes the hashes."""
+"""The MySQL login handshake for the native engine's connections, and advice for failed logins."""
 
 from __future__ import annotations
 
@@ -24,7 +23,8 @@ __all__ = ["log_in", "with_remedy"]
 _NEEDED = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
 _FOR_PROCEDURES = CLIENT.MULTI_RESULTS | CLIENT.PS_MULTI_RESULTS
 _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS | _FOR_PROCEDURES
-"""With ``FOUND_ROWS``, an update that changes nothing has still found its record."""
+"""The client capability flags to request. With ``FOUND_ROWS``, an update counts matched rows even if they are
+unchanged."""
 _UTF8MB4, _LONGEST_PACKET = 45, 1 << 30
 _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
 _IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
@@ -48,7 +48,7 @@ class _Packets:
         self._sequence = 0
 
     async def receive(self) -> bytes:
-        """Raises ``ConnectionError`` for an error of the server."""
+        """Read one packet. Raises ``ConnectionError`` for an error packet."""
         header = await self._wire.receive(4)
         self._sequence = (header[3] + 1) % 256
         packet = await self._wire.receive(int.from_bytes(header[:3], "little"))
@@ -69,14 +69,15 @@ class _Packets:
         return await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
     async def short_text(self, sql: str) -> str:
-        """The answer to a query that has one row, with one text of less than 64 KiB."""
+        """Run a query that returns a single string of less than 64 KiB, and return the string."""
         await self.command(sql)
         _column, _end, row, _end = [await self.receive() for _ in range(4)]
         return row[3 if row.startswith(_TWO_BYTES_OF_LENGTH) else 1 :].decode(errors="replace")
 
 
 async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> SessionName | None:
-    """Log in. With the query ``who_am_i``, return what is needed to cancel the session's statements."""
+    """Log in and set up the session. Given a session identity query, return the identity needed to cancel
+    statements."""
     login, packets = dialect.login, _Packets(wire)
     number, offered, salt, plugin = _read_greeting(await packets.receive())
     if offered & _NEEDED != _NEEDED:
@@ -116,7 +117,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
 
 
 def with_remedy(error: Exception, dialect: Dialect, server_version: str, *, offers_tls: bool) -> str:
-    """The message for a failed login of asyncmy, if its own message hides the remedy; otherwise empty."""
+    """Return a message with advice for a failed asyncmy login, or an empty string if the original message is enough."""
     if "pynacl" in str(error):
         return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
     is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
@@ -150,7 +151,7 @@ async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_
 
 
 def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
-    """The number of the connection, the server's capabilities, the salt, and the name of its usual login."""
+    """Parse the server greeting into connection id, capability flags, salt and default authentication plugin."""
     _, _, rest = packet.partition(b"\0")  # after the version
     if not packet.startswith(b"\x0a") or len(rest) < 31:
         raise ConnectionError("it speaks another protocol")
@@ -160,7 +161,7 @@ def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
 
 
 def _status(packet: bytes) -> int:
-    """The flags of an OK packet that counts no rows."""
+    """Return the status flags of an OK packet with no affected rows."""
     if not packet.startswith(_OK) or len(packet) < 5:
         raise ConnectionError("its response to the login is not understood")
     return int.from_bytes(packet[3:5], "little")

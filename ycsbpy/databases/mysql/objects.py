@@ -1,14 +1,14 @@
-"""The objects of a MySQL database, and how to tell each of them from a later one of the same name.
+"""Lists and drops MySQL schema objects, and distinguishes each from a later object with the same name.
 
-MySQL has nothing that stays with a table and is never copied. So a table's identity has three signs:
+MySQL has no table id that is both permanent and never copied. So a table's identity has three parts:
 
-| Sign                         | Changes with                     | In a copy by ``CREATE TABLE … LIKE``  |
-| a random mark in the comment | nothing                          | the same                              |
-| the engine's number          | ``TRUNCATE``, a rebuilding ALTER | another; it needs the right PROCESS   |
-| the second of its creation   | each ``ALTER``, an index         | another, unless the copy is that fast |
+| Part                           | Changes with                     | In a copy by ``CREATE TABLE … LIKE``  |
+| a random marker in the comment | nothing                          | the same                              |
+| the engine's table id          | ``TRUNCATE``, a rebuilding ALTER | differs; reading it requires PROCESS  |
+| the creation time in seconds   | each ``ALTER``, an index         | differs, unless in the same second    |
 
-A table is the same if it has the mark and one of the other two. A view is the same if it has the same query. A routine,
-a trigger or an event must also have the same time of creation.
+A table is the same if the marker and one other part match. A view is the same if its query matches. A routine, trigger
+or event must also have the same creation time.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
@@ -47,7 +47,7 @@ _NUMBER_QUERIES = (
     "SELECT CONCAT(table_schema, '/', table_name), tidb_table_id FROM information_schema.tables WHERE table_schema = ?",
 )
 _CREATED = "CAST(UNIX_TIMESTAMP(created) AS CHAR)"
-"""The library cannot read a number with a fraction."""
+"""The SQL expression for the creation time. It is cast to text, because the library cannot read fractional numbers."""
 _LISTS = {
     "function": f"""SELECT routine_type, routine_name, '', {_CREATED}, routine_definition
         FROM information_schema.routines WHERE routine_schema = ?""",
@@ -59,15 +59,16 @@ _LISTS = {
         FROM information_schema.statistics WHERE table_schema = ? GROUP BY index_name, table_name""",
     "schema": "SELECT 'schema', schema_name, '', '', '' FROM information_schema.schemata WHERE schema_name = ?",
     "placement": """SELECT 'placement policy', policy_name, '', policy_id, ''
-        FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB's, which belong to no database
+        FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB only; policies belong to no database
 }
-"""For each family but tables: the kind, the name, the table, and two signs of the identity."""
+"""The query that lists each object family except tables. Columns: kind, name, parent table and two identity parts."""
 _FOREIGN_KEYS = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
     referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
 
 
 class _Signs(NamedTuple):
-    """The parts of an identity; one that is not known is empty. The ``number`` of a view is a hash of its query."""
+    """The parts of a table's identity; unknown parts are empty. A view has a hash of its query in place of the table
+    id."""
 
     mark: str
     number: str = ""
@@ -82,13 +83,13 @@ class _ForeignKey(NamedTuple):
     name: str
     table: str
     target: str
-    """Both tables are quoted, with their schemas."""
+    """The referenced table. Like ``table``, it is quoted and schema-qualified."""
 
 
 class MysqlObjects(Objects):
     families = frozenset({"table", *_LISTS})
     _number_queries: Sequence[str] = _NUMBER_QUERIES
-    """Those that the server has not refused."""
+    """The table id queries that the server has not rejected so far."""
     _state: SessionState | None = None
 
     async def session_state(self) -> SessionState:
@@ -99,7 +100,7 @@ class MysqlObjects(Objects):
         return self._state
 
     async def places(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
-        """The database and the plain name for each of ``tables=``."""
+        """Resolve each table name to its database and unquoted name."""
         database = (await self.session_state()).database if names else ""
         parts = {name: [part.strip('"`') for part in name_parts(name)] for name in names}
         return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
@@ -134,7 +135,7 @@ class MysqlObjects(Objects):
         return DatabaseObject(kind.lower(), schema, name, reference, _checksum("/".join(signs)), table, parent)
 
     async def _tables_in(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
-        """The tables, views and sequences with these names in any spelling."""
+        """Return the schema's tables, views and sequences with these names, ignoring case."""
         names = [] if "" in names else sorted(name.lower() for name in names)
         chosen = "table_schema = ?" + (f" AND LOWER(table_name) IN ({self.dialect.marks(len(names))})" if names else "")
         columns = "table_schema, table_name, table_type, table_comment, UNIX_TIMESTAMP(create_time)"
@@ -170,7 +171,11 @@ class MysqlObjects(Objects):
         return first.lower() == second.lower()
 
     async def serials(self) -> set[str]:
-        """TiDB's query takes no pattern, and finds nothing. But TiDB has no routines that could hide a rename."""
+        """Return the ids of all tables.
+
+        On TiDB the result is empty, because its query accepts no pattern. That is harmless: TiDB has no stored routines
+        that could hide a rename.
+        """
         return set((await self._numbers("%")).values())
 
     def serial_of(self, identity: str) -> str:
@@ -178,7 +183,8 @@ class MysqlObjects(Objects):
         return "" if signs.mark == _VIEW else signs.number
 
     def lasting_identity(self, identity: str) -> str:
-        """The identity without the signs that an ``ALTER`` changes, unless it has no other."""
+        """Return the table's comment marker, which survives an ``ALTER``, or the whole identity if there is no
+        marker."""
         mark = _Signs.parse(identity).mark
         return mark if _MARK.fullmatch(mark) else identity
 
@@ -190,7 +196,7 @@ class MysqlObjects(Objects):
         same, doubtful = set(), {}
         for key in present.keys() & noted.keys():
             then, now = _Signs.parse(noted[key]), _Signs.parse(present[key])
-            has_only_mark = then == _Signs(then.mark)  # as version 0.4.0 has noted it
+            has_only_mark = then == _Signs(then.mark)  # as recorded by version 0.4.0
             if then.mark != now.mark:
                 continue
             if (then.number and then.number == now.number) or (now.mark == _VIEW and has_only_mark):
@@ -201,7 +207,7 @@ class MysqlObjects(Objects):
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
     async def _possible_copies(self, tables: Iterable[_Signs]) -> set[_Signs]:
-        """Those that may be the copy of another table, which has their mark and is not younger."""
+        """Return the tables that may be copies, because another table has the same marker and is at least as old."""
         if not (marked := [signs for signs in tables if _MARK.fullmatch(signs.mark)]):
             return set()
         times: dict[str, list[int]] = {}
@@ -212,7 +218,8 @@ class MysqlObjects(Objects):
         return {each for each in marked if sum(time <= int(each.created_s) for time in times.get(each.mark, ())) > 1}
 
     async def add_marks(self, objects: Iterable[DatabaseObject]) -> bool:
-        """A view has no comment, and a user may lack the right to write one."""
+        """Append a random ownership marker to each table's comment. Views have no comment, and tables that the user may
+        not alter are skipped."""
         tables = {each.reference: each for each in objects if each.kind == "table"}
         for schema in {each.schema for each in tables.values()}:
             names = [each.name for each in tables.values() if each.schema == schema]
@@ -231,7 +238,10 @@ class MysqlObjects(Objects):
         await self._catalog.ask(lambda connection: connection.command(sql), NOT_ALLOWED)
 
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
-        """A view keeps no table on MySQL. It works again when the table is back."""
+        """Return the other objects that depend on ``objects``.
+
+        Views are not included: on MySQL, a view does not block a drop, and works again once its table is recreated.
+        """
         tables = {each.reference for each in objects if each.kind == "table"}
         keys = [key for key in await self._foreign_keys_to(tables) if key.table not in tables]
         found = [Dependent(f"the foreign key {key.name} of the table {key.table}", True) for key in keys]
@@ -248,8 +258,11 @@ class MysqlObjects(Objects):
         return [key for key in keys if key.target in tables]
 
     async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
-        """MariaDB cannot drop tables that refer to each other, so they lose their foreign keys first. Switching off
-        the check instead would also pass over a foreign key that the user cannot see."""
+        """Drop the objects, first removing the foreign keys between them if necessary.
+
+        MariaDB cannot drop tables that reference each other. Disabling foreign key checks instead would also ignore
+        foreign keys that the user cannot see.
+        """
         refusals: list[ClusterError] = []
 
         async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
@@ -273,7 +286,7 @@ class MysqlObjects(Objects):
         if rest:
             raise refusals[-1]
         for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
-            if each.kind in SHARED_KINDS and not await self.dependents([each]):  # a database would take these along
+            if each.kind in SHARED_KINDS and not await self.dependents([each]):  # they would be dropped too
                 await try_to_drop([each])
 
 

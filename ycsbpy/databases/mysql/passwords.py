@@ -1,4 +1,4 @@
-"""Computes what a client sends in place of its password. asyncmy has no public functions for this."""
+"""Computes MySQL's password authentication responses. asyncmy has no public functions for this."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from itertools import cycle
 __all__ = ["encrypted_password", "native_proof", "sha2_proof"]
 
 _SALT_BYTES = 20
-"""A server may send a zero byte after them."""
+"""The length of the salt, excluding the zero byte that a server may append."""
 
 
 def native_proof(password: bytes, salt: bytes) -> bytes:
-    """The response of ``mysql_native_password``."""
+    """Compute the authentication response for ``mysql_native_password``."""
     if not password:
         return b""
     hashed = sha1(password).digest()  # noqa: S324  the protocol prescribes SHA-1
@@ -20,7 +20,7 @@ def native_proof(password: bytes, salt: bytes) -> bytes:
 
 
 def sha2_proof(password: bytes, salt: bytes) -> bytes:
-    """The first response of ``caching_sha2_password``."""
+    """Compute the first authentication response for ``caching_sha2_password``."""
     if not password:
         return b""
     hashed = sha256(password).digest()
@@ -28,7 +28,8 @@ def sha2_proof(password: bytes, salt: bytes) -> bytes:
 
 
 def encrypted_password(password: bytes, salt: bytes, public_key: bytes) -> bytes:
-    """The password for a connection without TLS, if the server has not cached it."""
+    """Encrypt the password with the server's RSA key. This is needed without TLS if the server has not cached the
+    password."""
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import padding, rsa
 

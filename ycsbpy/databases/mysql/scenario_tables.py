@@ -22,7 +22,8 @@ class MysqlTables(SqlTables):
     _objects_class = MysqlObjects
 
     async def drop_statement(self, names: Sequence[str]) -> str:
-        """MariaDB would keep a table that comes before one that refers to it."""
+        """Return SQL for dropping the tables manually. It disables foreign key checks, or MariaDB would keep a table
+        that a later one in the list references."""
         statement = await super().drop_statement(names)
         if len(names) == 1:
             return statement

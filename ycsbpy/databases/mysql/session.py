@@ -1,7 +1,8 @@
-"""Puts a session of MySQL, MariaDB or TiDB into the state in which a reply means what ycsbpy takes it for.
+"""Normalises a MySQL, MariaDB or TiDB session to autocommit, strict mode and no row limit, so that results can be
+trusted.
 
-The server's owner can give sessions another state, by global variables or ``init_connect``. The answer to the login
-does not tell: it comes before ``init_connect`` has run, and TiDB's always reports autocommit.
+An administrator can change the session defaults through global variables or ``init_connect``. The login response does
+not reveal this: it is sent before ``init_connect`` runs, and TiDB's always reports autocommit.
 """
 
 from __future__ import annotations
@@ -22,24 +23,26 @@ __all__ = [
 ]
 
 IN_TRANSACTION = 1
-"""The flag in the status of a reply."""
+"""The server status flag for an open transaction."""
 
 USUAL_SETUP: tuple[str, ...] = (
-    "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",  # or a value may be cut, and reported as written
+    "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",  # prevents silent truncation of values
     "SET autocommit = 1",
 )
 MARK_SESSION = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
-"""Lets ``waits.py`` recognize the sessions of all workers. Nobody ever waits for such a lock."""
+"""Takes a named lock by which ``waits.py`` recognises the sessions of all workers. The lock is never contended."""
 STATE = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
-"""Its row has the arguments of ``corrections``. A LIMIT overrides ``sql_select_limit``."""
+"""The query for the session settings that ``corrections`` takes. The LIMIT overrides ``sql_select_limit``."""
 
 _NO_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
 
 
 def corrections(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
-    """The statements for rare states. They are sent only if needed, because a proxy may treat a session differently
-    once it has set a variable."""
+    """Return the SET statements that undo unusual session defaults.
+
+    They are sent only if needed, because a proxy may treat a session differently once it has set a variable.
+    """
     statements = []
     if str(select_limit) != str(_NO_LIMIT):  # a read would not find all its records
         statements.append(f"SET SESSION sql_select_limit = {_NO_LIMIT}")
@@ -50,10 +53,10 @@ def corrections(select_limit: object, completion_type: object, sql_mode: object)
 
 
 async def set_up(command: Callable[[str], Awaitable[int]], statements: Iterable[str]) -> None:
-    """Run the statements after a login, and end a transaction that is open then.
+    """Run the session setup statements after login, and commit any transaction left open.
 
-    ``command`` returns the status of its reply, or 0 if the server refuses the statement. The session is used all the
-    same: each later reply shows whether it has committed.
+    ``command`` returns the response's status flags, or 0 if the server rejects the statement. The session is used even
+    then, because each later response shows whether it was committed.
     """
     status = 0
     for sql in statements:

@@ -31,7 +31,7 @@ _PREFIX = "mysql.session."
 _UNQUOTED = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
 _TEXT = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
 _GO_OPTION = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|compress|loc|strict|timeout|tls")
-"""The other options of go-sql-driver are in camel case, such as ``parseTime``."""
+"""Matches the option names of go-sql-driver: a few fixed words, and camel case names such as ``parseTime``."""
 _IN_TIDB = "SELECT variable_scope, is_noop FROM information_schema.variables_info WHERE variable_name = '{}'"
 _RESTRICTED = (
     ("autocommit", "1|on|true", "writes would count without being committed"),
@@ -50,11 +50,12 @@ _ONLY_FOR_RUNS = re.compile(
 """Variables that make a session read old data, or reject valid statements. A read-only session is not among them,
 because a user may rely on it to prevent a load or a drop."""
 _MAX_STALENESS_WAIT_S = 30
-"""TiDB reads the newest data that all replicas are known to have, and TiKV advances that time every 20 s."""
+"""The maximum wait for stale reads to see loaded data. TiDB reads the newest data that all replicas are known to have,
+and TiKV advances that timestamp every 20 s."""
 
 
 class Variable(NamedTuple):
-    """A session variable. ``literal`` is its value in SQL, and ``where`` is the place where the user has set it."""
+    """A session variable, with its value as an SQL literal and the origin of the setting."""
 
     name: str
     literal: str
@@ -83,7 +84,8 @@ class Variable(NamedTuple):
 
 
 def session_variables(config: Config) -> list[Variable]:
-    """The variables of a job. A property overrides the same name in ``mysql.db``. Raises ``PropertyError``."""
+    """Return the job's session variables. A property overrides the same name in ``mysql.db``. Raises
+    ``PropertyError``."""
     written = {}
     for name, value in parse_qsl(split_options(config.text("mysql.db"))[1], keep_blank_values=True):
         if not _GO_OPTION.fullmatch(name):
@@ -98,7 +100,7 @@ def session_variables(config: Config) -> list[Variable]:
 
 
 def _checked(written: Variable) -> Variable:
-    """Turn the value into a literal, so that it cannot add anything to the SET statement."""
+    """Validate a variable, and convert its value to an SQL literal that is safe to embed in a SET statement."""
     if not re.fullmatch(r"[a-z]\w*", written.name, re.ASCII):
         raise written.error("is not the name of a session variable")
     value = _TEXT.fullmatch(written.literal)
@@ -136,8 +138,8 @@ async def try_variable(connection: SqlConnection, variable: Variable, *, is_tidb
 
 
 async def _check_on_tidb(connection: SqlConnection, variable: Variable) -> list[str]:
-    """TiDB accepts two kinds of variables that do not act on the session. Refuse the harmful kind, and return a remark
-    on the other."""
+    """Raise an error for a TiDB variable that would affect the whole node, and return a remark for a no-op variable.
+    TiDB itself accepts both in a session."""
     with suppress(MySQLError):  # old versions lack the table
         for scope, is_noop in await query_texts(connection, _IN_TIDB.format(variable.name)):
             if "INSTANCE" in scope:

@@ -1,11 +1,12 @@
-"""What our sessions in MySQL and MariaDB are doing. Any user may see that for the sessions of the same user.
+"""Samples the activity of the benchmark's sessions in MySQL and MariaDB. Users need no privilege to see their own
+sessions.
 
-These servers show no name for a session, and workers do not know each other's sessions. So each of ours holds a named
-lock (``MARK_SESSION``). Behind a proxy and on Galera it has none, so a session of our user in our database also counts
-as ours once it was seen with a prepared statement, which shells and most scripts never send.
+These servers show no session names, and workers do not know each other's sessions. So each benchmark session holds a
+named lock (``MARK_SESSION``). That lock is missing behind a proxy and on Galera, so a session with the same user and
+database also counts once it executes a prepared statement, which shells and most scripts never do.
 
-The list of processes shows a wait for a row like work. InnoDB tells these waits and their holders, but only with the
-privilege ``PROCESS``. Without it, the counter ``lock_s`` still has their time.
+The process list shows a row lock wait as running. InnoDB reports these waits and their blockers, but only with the
+``PROCESS`` privilege. Without it, the counter ``lock_s`` still has the total wait time.
 """
 
 from __future__ import annotations
@@ -31,10 +32,11 @@ __all__ = ["MARK_COLUMN", "SESSIONS", "look_of", "mysql_sampler"]
 
 _PAUSE_S = 0.25
 _MIN_PAUSE_S = 0.105
-"""Keeps the samples of lock holders from being stale. InnoDB caches its tables of transactions and locks, and refreshes
-the cache only after 0.1 s without a read."""
+"""The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s
+without a read."""
 _MOST_WAITERS = 64
-"""InnoDB stops its locks while it lists each pair of a waiter and one before it. With more, that would be felt."""
+"""The maximum number of active sessions at which row locks are sampled. InnoDB blocks locking while it lists all
+waiter-blocker pairs, which would slow down more sessions noticeably."""
 MARK_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
 SESSIONS = f"""SELECT id, command, state, LEFT(info, 300){MARK_COLUMN}
 FROM information_schema.processlist
@@ -55,7 +57,7 @@ _BY_STATE = {
     "sending to client|writing to net": Activity.SENDING,
 }
 _OF_ENGINE = b"table level lock"
-"""Engines such as MyISAM take it for each statement."""
+"""The process state for the table lock that engines such as MyISAM take for each statement."""
 _ALWAYS_UNPREPARED = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 
@@ -83,7 +85,8 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
 
 
 def look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], ours: set[int]) -> Look:
-    """The sample in the rows of ``SESSIONS`` and ``_ROW_LOCKS``. It adds to the sessions that are ``ours``."""
+    """Build an activity sample from the rows of ``SESSIONS`` and ``_ROW_LOCKS``. Newly recognised benchmark sessions
+    are added to the given set of ids."""
     waiting = {number for number, waits in row_locks if waits}
     activities: dict[int, Activity] = {}
     found: Counter[tuple[Activity, str]] = Counter()
