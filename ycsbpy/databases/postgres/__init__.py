@@ -1,1 +1,1 @@
-"""PostgreSQL and CockroachDB."""
+"""The driver for PostgreSQL and CockroachDB."""

@@ -1,9 +1,9 @@
-"""Cancels a statement on PostgreSQL, with the protocol's own request.
+"""Cancels a statement on PostgreSQL with the protocol's CancelRequest.
 
-That request has the secret key of our session, so it cannot hit another one. But it has no answer, and a server ignores
-it if the statement has not begun yet, or if the key is another server's. So we keep the statement's socket, and repeat
-the request until the session ends. PgBouncer needs that too: it knows a key only while its client is connected,
-and it runs a statement from its queue even if the client has left.
+The request carries the session's secret key, so it cannot affect another session. But it gets no response, and a server
+ignores it if the statement has not started or the key belongs to another server. So the statement's socket stays open,
+and the request is repeated until the session ends. PgBouncer needs this too: it accepts a key only while its client is
+connected, and runs a queued statement even after the client has left.
 """
 
 from __future__ import annotations
@@ -28,8 +28,11 @@ _CANCEL = 80877102
 
 
 class PostgresLeftover(Leftover):
-    """``attempt`` has made the statement's connection, and ``key`` is what the server has announced on it. ``kept`` is
-    its socket, which this object closes; ``None`` if the connection is lost."""
+    """An abandoned PostgreSQL statement.
+
+    ``attempt`` describes how its connection was made, and ``key`` is the session's cancel key. This object owns and
+    closes the statement's socket, which is ``None`` if the connection was lost.
+    """
 
     advice = "find them in pg_stat_activity, and end them with pg_terminate_backend(pid)"
 
@@ -76,8 +79,11 @@ class PostgresLeftover(Leftover):
 
 
 def _read_to_the_end(kept: socket.socket, has_ended: asyncio.Event) -> None:
-    """What arrives may be encrypted, and may be only a notice. So after the first bytes we close our half of the
-    connection. The server reads that when the statement is over, and then closes its half."""
+    """Drain the socket, and set ``has_ended`` when the server closes it.
+
+    Incoming bytes may be encrypted or only a notice, so they do not prove that the statement has ended. After the first
+    bytes, the write side is shut down. The server sees that once the statement ends, and closes its side.
+    """
     try:
         if kept.recv(1 << 16):
             kept.shutdown(socket.SHUT_WR)

@@ -1,7 +1,7 @@
-"""The settings and counters of PostgreSQL. Any user may read them.
+"""Reads PostgreSQL's settings and counters, which requires no privileges.
 
-A session publishes its counts at most once a second, and those of its last second only ten seconds later. So a phase
-can get counts of the work before it. The numbers of transactions that write are taken without delay.
+A session flushes its statistics at most once a second, and those of its last second only ten seconds later. So a
+phase's counters can include earlier work. The count of write transactions has no delay.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     Query = Callable[..., Awaitable[Sequence[Sequence[Any]]]]
-    """Returns the rows of a query with parameters; none if the server refuses it."""
+    """A function that runs a query with parameters and returns its rows, or no rows if the server rejects it."""
 
 __all__ = ["PUBLISH", "read_postgres"]
 
 PUBLISH = "SELECT pg_stat_force_next_flush()"
-"""Makes a session publish its counts, since PostgreSQL 15."""
+"""Makes a session flush its statistics. Available since PostgreSQL 15."""
 
 _COUNTERS: Table = {
     "uptime": ("uptime_s", 1),
@@ -56,18 +56,20 @@ tup_updated + tup_deleted AS changed_rows
 FROM pg_catalog.pg_stat_database WHERE datname = current_database()"""
 _HELPERS = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
 WHERE usesysid IS NULL AND datid IS NULL"""
-"""The checkpointer and its like, whose ids any user may see. A recovery from a crash replaces them all."""
+"""The query for the pids of background processes such as the checkpointer, which any user may see. Crash recovery
+replaces them all."""
 _PARTS = """WITH RECURSIVE tree AS (SELECT to_regclass($1)::oid AS oid
 UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)"""
-"""The table and its partitions. Finding them waits for no lock."""
+"""A CTE that lists a table and its partitions without waiting for locks."""
 _STORAGE = f"""{_PARTS} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
 FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
 _LOGGED, _UNLOGGED = "rp", "ru"
-"""The storage of ordinary tables. Views and foreign tables pass their writes on."""
+"""The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Views and foreign tables store
+their writes elsewhere."""
 _SCANS = """SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
 FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384
 GROUP BY 1 ORDER BY max(relpages) DESC, 1 LIMIT 2000"""
-"""The full scans of the largest tables that users have created."""
+"""The query for the full scan counts of the largest user tables."""
 _OF_INDEXES = """SELECT sum(pg_stat_get_tuples_returned(indexrelid)) AS indexed_rows FROM pg_catalog.pg_index
 WHERE indexrelid >= 16384"""
 _OF_LOG = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
@@ -113,8 +115,11 @@ async def _row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
 
 
 def _setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
-    """When a write is acknowledged. ``settings`` are those of a session like the clients', so they include what the
-    role, the database and ``pg.options`` have set."""
+    """Determine the durability of acknowledged writes.
+
+    ``settings`` come from a session configured like the clients', so they include overrides from the role, the database
+    and ``pg.options``.
+    """
     others = chosen(_SETTINGS, settings)
     if storage == {_UNLOGGED}:
         return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
@@ -133,7 +138,7 @@ def _setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
 
 
 def _awaited_standbys(settings: Mapping[str, str]) -> int:
-    """For how many standbys a commit waits."""
+    """Return the number of synchronous standbys that a commit waits for."""
     names = settings.get("synchronous_standby_names", "").strip()
     if not names or settings["synchronous_commit"] in ("off", "local") or settings.get("max_wal_senders") == "0":
         return 0

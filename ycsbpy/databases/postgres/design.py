@@ -1,4 +1,5 @@
-"""Finds what the owner has given a table of PostgreSQL. The query reads only catalogs, so it waits for no lock."""
+"""Reads a PostgreSQL table's customisations, such as partitions, indexes and grants. The query reads only catalogs, so
+it waits for no lock."""
 
 from __future__ import annotations
 
@@ -41,13 +42,13 @@ relacl IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid
 pg_get_userbyid(relowner) <> current_user AS "its owner",
 obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
-"""The name of each truth value is its text for the user."""
+"""The query for a table's customisations, as JSON. The alias of each boolean column is shown to the user."""
 _BELONGINGS = ("grants", "its owner", "comments")
 _PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
 
 
 async def read_design(connection: SqlConnection, table: str) -> Design:
-    """Ask the server for a table's design. ``table`` is quoted."""
+    """Fetch a table's partitions, indexes and other customisations. ``table`` must be quoted."""
     ((text,),) = await connection.rows(_FACTS, [table])
     facts = json.loads(text)
     return Design(

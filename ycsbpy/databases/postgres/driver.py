@@ -1,4 +1,4 @@
-"""PostgreSQL and CockroachDB, through asyncpg."""
+"""The driver for PostgreSQL and CockroachDB, based on asyncpg."""
 
 from __future__ import annotations
 
@@ -65,9 +65,9 @@ _LONGEST_VARCHAR = 10 * 2**20
 _MOST_COLUMNS = 1600
 _LONGEST_NAME = 63
 _ROW_BYTES = 8160 - 48
-"""What a page has for the fields of a row, beside its header and a usual key."""
+"""The bytes in a page that are available for a row's fields, after the header and a typical key."""
 _NEVER_MOVED, _POINTER = 23, 18
-"""Longer values can leave their row, and a pointer stays."""
+"""The largest value that is never moved to TOAST storage, and the size of a TOAST pointer."""
 _TEXT_TYPE = re.compile(
     r"(?P<name>text|bytea|character varying|character|bpchar)(?:\((?P<length>[0-9]+)\))?(?: COLLATE .*)?"
 )
@@ -86,17 +86,20 @@ _MAY_CREATE = "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), curren
 _NAMES_CATALOG = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
 _CLOSING = ("08", "57P")
-"""The server ends the connection after these."""
+"""The SQLSTATE prefixes after which the server closes the connection."""
 _LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 
 
 class _Connection(SqlConnection):
-    """A connection of asyncpg, with its prepared statements. A pooler lends one session of the server to many clients.
-    So a statement has either no name, and is sent with each call, or a name that no other statement anywhere has."""
+    """An asyncpg connection with its prepared statement cache.
+
+    A pooler shares one server session among many clients. So a statement is either unnamed and sent with each call, or
+    has a globally unique name.
+    """
 
     def __init__(self, library: Any, stream: Stream, attempt: Attempt, *, names_statements: bool) -> None:
         self._library, self._stream, self._attempt = library, stream, attempt
-        self._protocol: Any = getattr(library, "_protocol", None)  # no public way leads to the key for cancelling
+        self._protocol: Any = getattr(library, "_protocol", None)  # the cancel key has no public accessor
         self._cancel_key: bytes | None = None
         if isinstance(secret := getattr(self._protocol, "backend_secret", None), int):
             self._cancel_key = struct.pack(">ii", library.get_server_pid(), secret)
@@ -109,7 +112,7 @@ class _Connection(SqlConnection):
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
             rows: Sequence[Sequence[Any]] = await statement.fetch(*parameters)
-        except asyncpg.InvalidCachedStatementError:  # the table was made anew, with other columns
+        except asyncpg.InvalidCachedStatementError:  # the table was recreated with other columns
             del self._statements[sql]
             raise
         self.check_committed()
@@ -133,11 +136,12 @@ class _Connection(SqlConnection):
         return self._library.is_in_transaction()  # type: ignore[no-any-return]
 
     def announced_process(self) -> int:
-        """The number of the server's process, according to the login. A proxy may invent one."""
+        """Return the backend pid reported at login. A proxy may make one up."""
         return self._library.get_server_pid()  # type: ignore[no-any-return]
 
     def leftover(self, settings: PostgresSettings) -> PostgresLeftover | None:
-        """The statement of a call that was given up; ``None`` if its answer has come at the last moment."""
+        """Return a handle for cancelling the abandoned statement, or ``None`` if its response arrived at the last
+        moment."""
         if not self.is_open():
             return PostgresLeftover(settings, self._attempt, self._cancel_key, None)
         if hasattr(self._protocol, "_is_cancelling") and not self._protocol._is_cancelling():  # noqa: SLF001  no public way
@@ -178,8 +182,8 @@ class Postgres(Dialect):
         return await self.log_in(self._connection)
 
     async def log_in(self, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
-        """Make a connection of either path to the first host that fits. Raises ``ClusterError``, and
-        ``NeedsPythonError`` for the native engine."""
+        """Connect to the first suitable host, for Python or the native engine. Raises ``ClusterError``, or
+        ``NeedsPythonError`` if the engine does not support the login."""
         try:
             connection = await self.hosts.connect(attempt)
         except NeedsPythonError:
@@ -193,7 +197,7 @@ class Postgres(Dialect):
         return connection
 
     def session_settings(self) -> PostgresSettings:
-        """The settings for a new connection. Only the clients of a run get all of ``pg.options``."""
+        """Return the settings for a new connection. Timeouts in ``pg.options`` apply only to a run's clients."""
         startup = self.settings.startup
         if "options" not in startup or (self.is_run and not reads_the_leader()):
             return self.settings
@@ -239,7 +243,7 @@ class Postgres(Dialect):
         return server_name(safe_text(version.decode(errors="replace")))
 
     async def _keeps_session(self, connection: SqlConnection) -> bool:
-        """Whether a proxy that has invented the key for cancelling gives each client a session of its own."""
+        """Return whether the proxy in front of the server gives each client a dedicated session."""
         name = self.settings.startup.get("application_name", "")
         return await _has_got_our_login(connection, name) or await _is_pgpool(connection)
 
@@ -247,14 +251,15 @@ class Postgres(Dialect):
         return [f"BEGIN ISOLATION LEVEL {level}"]
 
     def folded(self, table: str) -> str:
-        """go-ycsb does not quote names, so the server takes them in lower case."""
+        """Convert a name to lower case, as the server does with go-ycsb's unquoted names."""
         return table.translate(_LOWER_CASE)
 
     def column_name(self, name: str) -> str:
         return self.folded(name)
 
     def unpadded(self, column: str) -> str:
-        """A cast would keep the column's name, and ORDER BY would then sort without the index."""
+        """Return an expression that strips a column's padding. A cast would keep the column's name, and ORDER BY would
+        then not use the index."""
         return f"rtrim({column})"
 
     def quoted(self, name: str) -> str:
@@ -264,7 +269,7 @@ class Postgres(Dialect):
         return f"${number}"
 
     def key_type(self, length: int) -> str:
-        """CockroachDB compares bytes anyway, and may not know the collation."""
+        """Return a VARCHAR type that sorts bytewise. CockroachDB does so by default, and may lack the "C" collation."""
         return f"VARCHAR({length})" if self._is_cockroach else f'VARCHAR({length}) COLLATE "C"'
 
     def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
@@ -306,8 +311,10 @@ class Postgres(Dialect):
 
 
 async def _has_got_our_login(connection: SqlConnection, name: str) -> bool:
-    """Whether the server's session has begun with our own login, which had this ``application_name``. A pooler logs in
-    by itself, and then sends ``SET`` for the name of each client."""
+    """Return whether the server session got ``name`` as its ``application_name`` at login.
+
+    This is false behind a pooler, which logs in itself and then sets each client's name with ``SET``.
+    """
     try:
         rows = await connection.rows(_NAME_IN_LOGIN, [])
     except asyncpg.PostgresError:
@@ -316,8 +323,11 @@ async def _has_got_our_login(connection: SqlConnection, name: str) -> bool:
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:
-    """Whether the server is Pgpool-II, which announces the process of any of its servers. It is no pooler in our sense,
-    because each client keeps its sessions."""
+    """Return whether the server is Pgpool-II.
+
+    Pgpool-II reports the pid of any of its backends at login. It is not treated as a pooler, because each client keeps
+    its sessions.
+    """
     try:
         await connection.command("SHOW pool_version")
     except asyncpg.PostgresError:
@@ -326,8 +336,11 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
 
 
 def _for_primary(sql: str) -> str:
-    """The form of a query that Pgpool-II does not send to a standby. With ``allow_sql_comments`` it ignores the
-    comment, but it never balances a query that names a system catalog. The server does not evaluate that part."""
+    """Rewrite a query so that Pgpool-II sends it to the primary.
+
+    With ``allow_sql_comments``, Pgpool-II ignores the leading comment, but it never balances a query that names a
+    system catalog. The server does not evaluate the added CTE.
+    """
     if sql.startswith("SELECT"):
         return TO_PRIMARY + _NAMES_CATALOG + sql
     return TO_PRIMARY + sql if sql.startswith("EXPLAIN") else sql
@@ -342,7 +355,7 @@ def _column(kind: str, *, is_required: bool) -> Column:
 
 
 def server_name(version: str) -> str:
-    """The product and its version, from the answer to ``version()``."""
+    """Extract the product name and version from the result of ``version()``."""
     return re.split(r" \(| on |,", version)[0]
 
 
@@ -355,7 +368,11 @@ class PostgresPath(SqlPath):
         self._is_check = reads_the_leader()  # the engine's threads and logins run in other contexts
 
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
-        """A check's reads name a catalog, as in ``_for_primary``. For the engine, they must begin with SELECT."""
+        """Handle a request from the native engine.
+
+        Verification reads are routed to the primary as in ``_for_primary``, but in a subquery, because the engine
+        requires them to begin with SELECT.
+        """
         answer = super().answer(topic, words)
         if self._is_check and topic in ("read", "read_many"):
             (query,) = answer
@@ -394,7 +411,8 @@ class PostgresDriver(SqlDriver):
         return cls(Postgres(config), config)
 
     async def open(self) -> None:
-        """A pooler in session mode lets surplus connections wait for ever, so checks take only one."""
+        """Connect to the server. Behind a pooler, checks use only one connection, because in session mode surplus
+        connections wait forever."""
         await super().open()
         if self.dialect.has_pooler:
             self._pool.size = 1
@@ -422,7 +440,7 @@ class PostgresDriver(SqlDriver):
         return replace(reading, sampler=postgres_sampler(self._calls, self._spare, has_pooler=has_pooler))
 
     async def _publish_counts(self) -> None:
-        """Let the clients' idle sessions publish the counts of their last second."""
+        """Make the clients' idle sessions flush their pending statistics."""
 
         async def publish(connection: SqlConnection) -> Sequence[Sequence[Any]]:
             await connection.command(PUBLISH)

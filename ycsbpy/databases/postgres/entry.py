@@ -1,4 +1,4 @@
-"""The names and URLs of PostgreSQL."""
+"""The registry entry and URL syntax for PostgreSQL."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ __all__ = ["POSTGRESQL"]
 
 
 def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
-    """PostgreSQL's URLs can have several hosts, empty options and old spellings. The result always has a host, which
-    is empty if the URL has none."""
+    """Parse a PostgreSQL URL, which may have several hosts, empty options and old option names. The result always has a
+    ``host``, which is empty if the URL has none."""
     written = read_url(url, url.address.split(","))
     values = {name: value for name, value in written.items() if value or name in ("options", "password")}
     if values.get("ssl") == "true":

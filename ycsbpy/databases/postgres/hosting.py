@@ -1,4 +1,4 @@
-"""Recognises the services whose storage copies a write, which PostgreSQL's own settings do not show."""
+"""Detects hosted services that replicate writes in their storage layer, which PostgreSQL's settings do not show."""
 
 from __future__ import annotations
 
@@ -13,17 +13,20 @@ if TYPE_CHECKING:
 __all__ = ["SIGNS", "as_hosted"]
 
 _OWN_STORAGE = ("aurora", "apg_", "neon.", "alloydb.", "polar_")
-"""Aurora, Neon, AlloyDB and PolarDB send the log to servers of their own, whatever ``fsync`` says."""
+"""The setting prefixes of Aurora, Neon, AlloyDB and PolarDB, which send the WAL to storage servers regardless of
+``fsync``."""
 _MAY_MIRROR = ("rds.", "cloudsql.", "azure.", "citus.")
-"""RDS, Cloud SQL and Azure can mirror the disk into another zone, and Citus passes writes on to other servers."""
+"""The setting prefixes of RDS, Cloud SQL and Azure, which can mirror the disk to another zone, and of Citus, which
+forwards writes to other servers."""
 
 SIGNS = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({"|".join((*_OWN_STORAGE, *_MAY_MIRROR))})'
 UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_version'"""  # noqa: S608  constants
-"""Finds the names of settings and functions that only such a service has."""
+"""The query for setting and function names that reveal a hosted service."""
 
 
 def as_hosted(setup: Setup, signs: Collection[str]) -> Setup:
-    """Take back what the settings do not prove on a server with these ``SIGNS``."""
+    """Reset the durability values in ``setup`` that are unreliable on a hosted service, given the names that ``SIGNS``
+    found."""
     if any(sign.startswith(_OWN_STORAGE) for sign in signs):
         return Setup(settings=setup.settings)
     if setup.copies == 1 and any(sign.startswith(_MAY_MIRROR) for sign in signs):

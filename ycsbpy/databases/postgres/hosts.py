@@ -1,4 +1,5 @@
-"""Chooses the host of a new connection to PostgreSQL, and whether it has TLS. Both paths share one such choice."""
+"""Chooses the host of each new PostgreSQL connection, and whether to use TLS. Python and the native engine share the
+choice."""
 
 from __future__ import annotations
 
@@ -22,26 +23,29 @@ T = TypeVar("T")
 
 
 class Hosts:
-    """Makes connections to the first host that answers and has the wanted role. Hosts are tried in their order. Unless
-    they share the load, the last one that has worked comes first, so that all connections go to one server, and only
-    the first waits for a silent one."""
+    """Connects to the first host that responds and has the required role.
+
+    Hosts are tried in order. Without load balancing, the last working host comes first, so all connections go to one
+    server, and only the first connection waits for an unresponsive host.
+    """
 
     def __init__(self, settings: PostgresSettings, why_not: Callable[[Exception], str]) -> None:
         self._settings, self._why_not = settings, why_not
         self._roles = ("standby", "any") if settings.wanted_role == "prefer-standby" else (settings.wanted_role,)
         self._uses_tls: dict[Server, bool] = {}
-        """The first connection to a server decides for all."""
+        """Whether each server is reached over TLS, as decided by the first connection to it."""
         self._turn = 0
         self._wrong_role: set[Server] = set()
-        """These take no turn, so that the others share the load evenly."""
+        """The servers with the wrong role. Round-robin skips them, so that the others share the load evenly."""
         self.latest: Attempt | None = None
-        """How the last connection was made."""
+        """The most recent successful connection attempt."""
         attempts = len(self._roles) * len(settings.servers)
         self.seconds = settings.server_seconds if attempts == 1 else attempts * settings.server_seconds + 1
-        """The time limit that the caller of ``connect`` has to set."""
+        """The overall timeout that the caller must apply to ``connect``."""
 
     async def connect(self, log_in: Callable[[Attempt], Awaitable[T]]) -> T:
-        """Call ``log_in`` until it succeeds. If it never does, the error has the reason for each server."""
+        """Call ``log_in`` for each server until it succeeds. If all fail, the error lists the reason for each
+        server."""
         settings, servers = self._settings, self._in_order()
         if len(servers) == len(self._roles) == 1:
             return await self._connect_to(servers[0], settings.wanted_role, log_in)
@@ -72,7 +76,8 @@ class Hosts:
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
     def _roles_now(self) -> tuple[str, ...]:
-        """The roles to look for, in their order. Our own checks do not share the load with a standby, which may lag."""
+        """Return the acceptable server roles, in order of preference. With load balancing, internal checks prefer the
+        primary, because a standby may lag."""
         if self._settings.spreads_load and self._roles == ("any",) and reads_the_leader():
             return "primary", "any"
         return self._roles
@@ -89,8 +94,7 @@ class Hosts:
         return servers
 
     async def _connect_to(self, server: Server, role: str, log_in: Callable[[Attempt], Awaitable[T]]) -> T:
-        """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, a server that refuses one choice about TLS
-        gets the other."""
+        """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, retry a rejected login with TLS toggled."""
         order = (False,) if server.socket else self._settings.tls_order
         if server in self._uses_tls:
             order = (self._uses_tls[server],)

@@ -1,10 +1,13 @@
-"""Completes the properties ``pg.*`` as PostgreSQL's library libpq completes a URL: from a service file, and then from
-variables such as ``PGOPTIONS``. They become properties, so reports show them, and workers on other machines get them.
+"""Fills in unset ``pg.*`` properties as libpq does: from a service file, then from environment variables such as
+``PGOPTIONS``.
 
-A variable must not send a command to another database than the one that the command names. So those for the server and
-the database count only for a URL without a host, and ``PGUSER`` only for a URL. A warning names them otherwise.
+The values become properties, so reports show them and workers on other machines receive them.
 
-``PGPASSWORD`` and the variables that name files belong to a machine. The driver reads them where it connects.
+A variable must not redirect a command away from the database that the command names. So the server and database
+variables apply only to a URL without a host, and ``PGUSER`` only to a URL. Otherwise they cause a warning.
+
+``PGPASSWORD`` and the variables that name files are machine-specific. The driver reads them on the machine that
+connects.
 """
 
 from __future__ import annotations
@@ -56,7 +59,7 @@ _VARIABLES = _OF_PLACE | {
     "PGMINPROTOCOLVERSION": "min_protocol_version",
     "PGMAXPROTOCOLVERSION": "max_protocol_version",
 }
-"""The option that each variable sets."""
+"""The libpq option that each environment variable sets."""
 _WITHOUT_EFFECT = {
     "PGTZ": "records have no times",
     "PGDATESTYLE": "records have no dates",
@@ -72,12 +75,12 @@ class _Value(NamedTuple):
 
 
 def is_socket_folder(host: str) -> bool:
-    """Whether a host stands for a Unix socket. Linux's abstract ones begin with @."""
+    """Return whether a host is a Unix socket directory. Linux's abstract sockets begin with @."""
     return host.startswith(("/", "@"))
 
 
 def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
-    """Set the properties that the user has left to libpq's conventions. Raises ``UsageError``."""
+    """Fill in unset properties from libpq's service file and environment variables. Raises ``UsageError``."""
     has_host = config.was_set("pg.host") or config.was_set("pg.hostaddr")
     values: dict[str, _Value] = {}
     if os.environ.get("PGREQUIRESSL", "").startswith("1"):
@@ -100,14 +103,15 @@ def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
 
 
 def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """For which commands a variable counts; empty if it counts for this one."""
+    """Return the condition under which an ignored environment variable would apply, or an empty string if it does
+    apply."""
     if variable in _OF_PLACE and (has_host or not is_url):
         return "a URL without a host"
     return "a URL" if variable == "PGUSER" and not is_url else ""
 
 
 def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
-    """Set those properties that are not set yet."""
+    """Return the configuration with ``values`` applied to the properties that are still unset."""
     texts = {option: value.text for option, value in values.items() if not config.was_set(f"pg.{option}")}
     if "," in texts.get("port", ""):
         own_hosts = {"host": config.text("pg.host")} if config.was_set("pg.host") else {}
@@ -136,7 +140,7 @@ def _settings_without_effect(config: Config) -> Iterator[str]:
 
 
 def with_ports_in_hosts(options: Mapping[str, str], where: str) -> dict[str, str]:
-    """libpq has a list of hosts and a list of ports. ``pg.host`` is one list of ``HOST:PORT``.
+    """Merge libpq's separate host and port lists into the single ``HOST:PORT`` list of ``pg.host``.
 
     >>> with_ports_in_hosts({"host": "a,::1,c", "port": "1,2,"}, "PGPORT")
     {'host': 'a:1,[::1]:2,c'}
@@ -166,13 +170,13 @@ def password_file(config: Config) -> Path:
 
 
 def _service_files() -> list[Path]:
-    """The user's file, and the system's."""
+    """Return the paths of the user's and the system's ``pg_service.conf``."""
     own = os.environ.get("PGSERVICEFILE") or os.path.expanduser("~/.pg_service.conf")  # noqa: PTH111
     return [Path(own), Path(os.environ.get("PGSYSCONFDIR") or _SYSTEM_FOLDER, "pg_service.conf")]
 
 
 def login_files() -> Iterator[tuple[str, Path | str]]:
-    """The files that libpq reads although no property names them, each after its name for messages."""
+    """Yield a label and path for each file that libpq reads without a property naming it."""
     for path in (Path(os.path.expanduser("~/.pgpass")), *_service_files()):  # noqa: PTH111
         yield "a file of PostgreSQL's clients", path
     for variable in _VARIABLES_OF_FILES:
@@ -180,7 +184,7 @@ def login_files() -> Iterator[tuple[str, Path | str]]:
 
 
 def _service(config: Config, service: _Value) -> dict[str, _Value]:
-    """The options of a service, from the first file that has it."""
+    """Read a service's options from the first service file that defines it."""
     files = _service_files()
     for file in files:
         try:
@@ -195,8 +199,8 @@ def _service(config: Config, service: _Value) -> dict[str, _Value]:
 
 
 def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
-    """The options in the section that begins at the line ``first``. No message quotes a line, because it can be a part
-    of a password."""
+    """Parse the service file section that starts at line ``first``. Errors never quote a line, because it may contain
+    part of a password."""
     values: dict[str, _Value] = {}
     for number, line in enumerate(lines[first:], first + 1):
         if line.startswith("["):

@@ -1,7 +1,7 @@
-"""The login to PostgreSQL and CockroachDB, step by step. scramp computes SCRAM.
+"""The login handshake for PostgreSQL and CockroachDB. The scramp package computes SCRAM.
 
-The native engine takes all steps here. The Python path takes the first, and leaves the others to asyncpg if that can do
-what the settings demand. So both decide about TLS, and check the server's request, in the same code.
+Native engine connections do the whole handshake here. Python connections do the first step here, and leave the rest to
+asyncpg if it supports the settings. So both share the TLS negotiation and the check of the authentication method.
 """
 
 from __future__ import annotations
@@ -23,39 +23,39 @@ if TYPE_CHECKING:
 __all__ = ["TO_PRIMARY", "Attempt", "Handshake", "NotAdmittedError", "Request", "WrongRoleError"]
 
 TO_PRIMARY = "/*NO LOAD BALANCE*/ "
-"""Pgpool-II sends a statement that begins with a comment to the primary."""
+"""A comment prefix that makes Pgpool-II send the statement to the primary."""
 
 _VERSION_3, _WANTS_TLS = 3 << 16, 80877103
 _OK, _CLEAR, _MD5, _GSS, _SSPI, _SASL, _SASL_MORE, _SASL_END = 0, 3, 5, 7, 9, 10, 11, 12
 _SCRAM, _BOUND_SCRAM = "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS"
 _LOGIN_NAMES = {_OK: "none", _CLEAR: "password", _MD5: "md5", _GSS: "gss", _SSPI: "sspi", _SASL: "scram-sha-256"}
 _NOT_NOW = (b"57P03", b"53300")
-"""The server is starting, or full. That says nothing about TLS."""
+"""The SQLSTATEs of a server that is starting or full. They are no reason to retry with TLS toggled."""
 _ROLE = f"{TO_PRIMARY}SELECT pg_catalog.pg_is_in_recovery(), current_setting('transaction_read_only')::bool"
 
 
 class NotAdmittedError(ConnectionError):
-    """The server has refused before it asked for a password, perhaps because of TLS or the lack of it."""
+    """The server rejected the connection before authentication, possibly because it requires or forbids TLS."""
 
 
 class WrongRoleError(ConnectionError):
-    """The server is not what ``target_session_attrs`` asks for."""
+    """The server's role does not match ``target_session_attrs``."""
 
     def __init__(self, role: str) -> None:
         super().__init__(f"it is not {role} (pg.target_session_attrs)")
 
 
 class Attempt(NamedTuple):
-    """One way to connect."""
+    """The server, TLS context and required role of one connection attempt."""
 
     server: Server
     tls: TlsContext | None
     role: str
-    """What the server must be, as ``target_session_attrs`` names it."""
+    """The required server role, as a value of ``target_session_attrs``."""
 
 
 class Request(NamedTuple):
-    """A step of the login that the server asks for."""
+    """An authentication request from the server."""
 
     method: int
     data: bytes = b""
@@ -66,12 +66,12 @@ class Request(NamedTuple):
 
     @property
     def message(self) -> bytes:
-        """As the server has sent it."""
+        """The request in its original wire format."""
         return b"R" + struct.pack(">II", 8 + len(self.data), self.method) + self.data
 
 
 class _Channel(Protocol):
-    """A ``Wire`` of the engine, or a ``Stream`` of the Python path."""
+    """The byte stream for a login: a ``Wire`` for the native engine, or a ``Stream`` for asyncpg."""
 
     async def connect(self, address: tuple[str, int] | str) -> None: ...
     async def start_tls(self, context: TlsContext, host: str) -> None: ...
@@ -80,12 +80,12 @@ class _Channel(Protocol):
 
 
 class Handshake:
-    """The messages of one attempt. The methods raise ``OSError``, and have no time limit of their own."""
+    """Performs the login handshake for one connection attempt. The methods raise ``OSError``, and have no timeout."""
 
     def __init__(self, channel: _Channel, settings: PostgresSettings, attempt: Attempt) -> None:
         self._channel, self._settings, self._attempt = channel, settings, attempt
         self.cancel_key = b""
-        """With this, the session's statements can be cancelled. ``finish`` sets it."""
+        """The key for cancelling the session's statements. Set by ``finish``."""
 
     async def connect(self) -> None:
         """Connect, with TLS if the attempt has it. Raises ``NoTlsError``."""
@@ -103,8 +103,11 @@ class Handshake:
             await self._channel.start_tls(tls, server.host)
 
     async def begin(self) -> Request:
-        """Connect, and return the server's first request if the settings allow it. Raises ``NoTlsError`` and
-        ``NotAdmittedError`` if the server might take the other choice about TLS."""
+        """Connect, send the startup message, and return the server's authentication request if the settings allow its
+        method.
+
+        Raises ``NoTlsError`` or ``NotAdmittedError`` if a retry with TLS toggled might succeed.
+        """
         await self.connect()
         parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup.items())
         await self._send(b"", struct.pack(">I", _VERSION_3) + parameters.encode() + b"\0")
@@ -136,8 +139,11 @@ class Handshake:
         return is_offered and self._attempt.tls is not None
 
     async def authenticate(self, request: Request, certificate: Callable[[], bytes]) -> Request:
-        """Answer the first request, and return the server's consent. ``certificate`` gives the server's, in DER.
-        Raises ``NeedsPythonError`` for a login that only asyncpg has."""
+        """Authenticate, and return the server's AuthenticationOk message.
+
+        ``certificate`` returns the server's certificate in DER. Raises ``NeedsPythonError`` for a method that only
+        asyncpg supports.
+        """
         if request.method == _OK:
             return request
         if not request.needs_password:
@@ -197,7 +203,8 @@ class Handshake:
             raise WrongRoleError(role)
 
     async def _ask_for_role(self) -> tuple[bool, bool]:
-        """Whether it is a standby, and whether it only reads. Servers before version 14 do not report it."""
+        """Query whether the server is a standby, and whether it is read-only. Before version 14, the login does not
+        report this."""
         await self._send(b"Q", _ROLE.encode() + b"\0")
         row = b""
         while (message := await self._receive()).kind != b"Z":
@@ -210,7 +217,7 @@ class Handshake:
         await self._channel.send(kind + struct.pack(">I", 4 + len(body)) + body)
 
     async def _receive(self, refusal: type[ConnectionError] = ConnectionError) -> _Message:
-        """Raises ``refusal`` for an error of the server."""
+        """Read one message. Raises the given exception class for an error message."""
         kind, size = struct.unpack(">cI", await self._channel.receive(5))
         body = await self._channel.receive(size - 4)
         if kind == b"E":
@@ -238,7 +245,7 @@ def _md5(data: bytes) -> bytes:
 
 
 def _end_point(certificate: bytes) -> bytes:
-    """The hash that binds a login to the server's certificate (RFC 5929, section 4.1)."""
+    """Return the certificate hash for ``tls-server-end-point`` channel binding (RFC 5929, section 4.1)."""
     from asn1crypto.x509 import Certificate
 
     algorithm = Certificate.load(certificate).hash_algo

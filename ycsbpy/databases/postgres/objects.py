@@ -1,4 +1,4 @@
-"""The objects of a PostgreSQL database. The server numbers each of them, and can take a drop back."""
+"""Lists and drops PostgreSQL schema objects. Objects are identified by OID, and drops are transactional."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = ["NAMES", "PostgresObjects"]
 
 NAMES = "json_array_elements_text($1::text::json) AS given (name)"
-"""The texts in the first parameter, which is a list in JSON."""
+"""A FROM item that expands the JSON list in ``$1`` into one row per name."""
 _RELATIONS = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view'
     WHEN 'S' THEN 'sequence' WHEN 'f' THEN 'foreign table' ELSE 'table' END, nspname::text, relname::text,
     quote_ident(nspname) || '.' || quote_ident(relname), pg_class.oid::text
@@ -35,7 +35,7 @@ _CATALOGS = {
     "pg_foreign_server": "srvname",
     **dict.fromkeys(("pg_operator", "pg_opclass", "pg_opfamily", "pg_cast", "pg_ts_config", "pg_ts_dict"), "''"),
 }
-"""The column with the name in each catalog. The objects that PostgreSQL brings itself have numbers below 16384."""
+"""The name column of each system catalog. Built-in objects have OIDs below 16384."""
 _OTHER_CATALOGS = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
     for catalog, name in _CATALOGS.items()
@@ -53,7 +53,8 @@ _FIND = f"""SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.
         ORDER BY deptype DESC LIMIT 1) AS parent ON true
     WHERE (listed.name IN (SELECT name FROM {NAMES}) OR '' IN (SELECT name FROM {NAMES}))
         AND it.type IS NOT NULL AND parent.deptype IS DISTINCT FROM 'i'"""  # noqa: S608  constants
-"""An internal object, such as the type of a table's rows, cannot be dropped by itself."""
+"""The query that finds objects by name. It skips internal objects, such as a table's row type, which cannot be dropped
+separately."""
 _DEPENDENTS = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {NAMES}
         UNION SELECT objid FROM pg_depend JOIN parts ON refobjid = number WHERE deptype <> 'n')
     SELECT DISTINCT regexp_replace(pg_describe_object(classid, objid, objsubid), '^rule _RETURN on ', ''),
@@ -63,7 +64,8 @@ _DEPENDENTS = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {NAMES
     UNION SELECT 'partition ' || inhrelid::regclass, true FROM pg_inherits JOIN pg_class ON oid = inhrelid
     WHERE inhparent IN (SELECT number FROM parts) AND relispartition AND relkind IN ('r', 'p') AND inhrelid < inhparent
         AND inhrelid NOT IN (SELECT name::oid FROM {NAMES}) ORDER BY 1"""  # noqa: S608  constants
-"""A partition goes with its table. One that is older than its table was somebody's table before."""
+"""The query for objects that depend on the given OIDs. A partition counts as part of its table, unless it is older,
+which means that it used to be a separate table."""
 _BLOCKED = "dependent_objects_still_exist"
 
 
@@ -115,7 +117,7 @@ class PostgresObjects(Objects):
 
     async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
         async def in_one_transaction(connection: SqlConnection) -> str:
-            """Returns why an object stays."""
+            """Drop the objects. Return the error message if a dependency blocks one, otherwise an empty string."""
             reasons: dict[DatabaseObject, str] = {}
 
             async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:

@@ -1,4 +1,4 @@
-"""The timeouts in ``pg.options`` that only the clients of a run get, because they would break loads and metadata."""
+"""Restricts the timeouts in ``pg.options`` to a run's clients, because they would break loads and metadata queries."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""The properties ``pg.*``. Each option of PostgreSQL's library libpq is one, so a URL of psql needs no translation."""
+"""The ``pg.*`` properties. Every libpq option has a property, so a psql URL works unchanged."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class _PostgresHost(ServerHost):
 
 
 def _login_property(shared: Property) -> Property:
-    """Add what only PostgreSQL has to a property that MySQL has too."""
+    """Extend a login property that is shared with MySQL by its PostgreSQL-specific behaviour."""
     if shared.name == "pg.host":
         return _PostgresHost(**{field.name: getattr(shared, field.name) for field in fields(shared)})
     if shared.name == "pg.sslmode":
@@ -40,7 +40,7 @@ def _login_property(shared: Property) -> Property:
 
 
 def _choice(option: str, meaning: str, *choices: str) -> Property:
-    """The first choice is the default."""
+    """Define a ``pg.*`` choice property whose default is the first choice."""
     return Property(f"pg.{option}", Kind.CHOICE, choices[0], meaning, choices=choices)
 
 

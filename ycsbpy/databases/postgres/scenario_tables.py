@@ -22,7 +22,7 @@ class PostgresTables(SqlTables):
     _objects_class = PostgresObjects
 
     def _listed(self, names: Sequence[str]) -> str:
-        """The parameter of ``NAMES``."""
+        """Encode the quoted table names as the JSON list that ``NAMES`` expects."""
         return json.dumps(list(map(self._objects.quoted_name, names)))
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
@@ -39,8 +39,11 @@ class PostgresTables(SqlTables):
         return len(kinds) == len(names) and len(set(kinds)) == 1
 
     async def are_empty(self, names: Sequence[str]) -> bool:
-        """Row security can hide all rows. A materialized view cannot be read before its first refresh, and a dump
-        creates it so."""
+        """Return whether all tables are certainly empty.
+
+        A table with row security may hide its rows. An unpopulated materialized view, as created by a dump, cannot be
+        read and counts as empty.
+        """
         named = f"FROM {NAMES} JOIN pg_class ON oid = to_regclass(name)"
         hiding = f"SELECT 1 {named} WHERE row_security_active(oid) AND (relhassubclass OR pg_relation_size(oid) > 0)"
         if await self._objects.optional_rows("row security", hiding, self._listed(names)):

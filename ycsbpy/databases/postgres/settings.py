@@ -1,4 +1,4 @@
-"""What the properties ``pg.*`` say about connections. Both paths connect by this one record."""
+"""Parses the ``pg.*`` properties into the connection settings that Python and the native engine share."""
 
 from __future__ import annotations
 
@@ -42,21 +42,21 @@ _CONNECT_S = 10.0
 
 class Server(NamedTuple):
     host: str
-    """A name, an address, or the folder of a Unix socket."""
+    """A host name, an IP address, or a Unix socket directory."""
     port: int
     ip_address: str = ""
-    """Where to connect instead of looking up the host."""
+    """The IP address to connect to instead of resolving ``host``."""
 
     @property
     def socket(self) -> str:
-        """The path of its Unix socket, or empty."""
+        """The path of the server's Unix socket, or an empty string for TCP."""
         if self.ip_address or not is_socket_folder(self.host):
             return ""
         return str(Path(self.host, f".s.PGSQL.{self.port}"))
 
     @property
     def target(self) -> tuple[str, int] | str:
-        """The address for the operating system."""
+        """The socket address to connect to: a host and port, or a path."""
         return re.sub("^@", "\0", self.socket) or (self.ip_address or self.host, self.port)
 
     def __str__(self) -> str:
@@ -66,30 +66,30 @@ class Server(NamedTuple):
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PostgresSettings:
     login: Login
-    """It names the first server."""
+    """The credentials, with the address of the first server."""
     servers: tuple[Server, ...]
     wanted_role: str
-    """As ``target_session_attrs`` names it."""
+    """The required server role, as a value of ``target_session_attrs``."""
     spreads_load: bool
     server_seconds: float
-    """The time limit for connecting to one server."""
+    """The connect timeout for each server."""
     tls_order: tuple[bool, ...]
-    """Whether to use TLS, in each attempt."""
+    """Whether to use TLS, for each successive connection attempt."""
     starts_with_tls: bool
-    """Whether TLS begins without asking the server."""
+    """Whether to start TLS without negotiation (``sslnegotiation=direct``)."""
     beyond_engine: str
-    """A property for TLS that the native engine cannot honour, or empty."""
+    """The name of a TLS property in use that the native engine does not support, or an empty string."""
     startup: Mapping[str, str]
-    """The parameters of a connection's first message."""
+    """The parameters of the startup message."""
     allowed_logins: frozenset[str] | None
-    """``None`` allows all."""
+    """The allowed authentication methods, or ``None`` to allow all."""
     channel_binding: str
     password_file: Path
     kerberos_name: str
 
     @classmethod
     def from_config(cls, config: Config) -> PostgresSettings:
-        """Raises ``PropertyError``."""
+        """Build the settings from the ``pg.*`` properties. Raises ``PropertyError``."""
         servers, seconds = _servers(config), config.number("pg.timeout")
         if config.value("pg.requirepeer") and any(server.socket for server in servers):
             raise config.error("pg.requirepeer", "ycsbpy does not check who runs the server; leave it out")
@@ -139,8 +139,8 @@ class PostgresSettings:
         )
 
     def password_for(self, server: Server) -> str:
-        """The password of the settings, or else that of the password file. Raises ``ConnectionError`` if there is
-        none."""
+        """Return the configured password, or else look it up in the password file. Raises ``ConnectionError`` if there
+        is none."""
         login, file = self.login, self.password_file
         if login.password:
             return login.password
@@ -174,7 +174,7 @@ def _servers(config: Config) -> tuple[Server, ...]:
 
 
 def _listed_host(config: Config, name: str, text: str) -> tuple[str, int]:
-    """One of several hosts, or a folder. Its own port replaces ``pg.port``."""
+    """Parse one host list entry or socket directory into host and port. The port defaults to ``pg.port``."""
     usual_port = config.integer("pg.port")
     if is_socket_folder(text):
         parts = re.fullmatch(r"(?P<folder>.*):(?P<port>[0-9]{1,5})", text)
@@ -203,7 +203,7 @@ def _trusts_system(config: Config) -> bool:
 
 
 def _sslmode(config: Config) -> str:
-    """The mode that is set, or else the weakest that fits the other settings."""
+    """Return the configured ``sslmode``, or else the weakest mode that is compatible with the other settings."""
     files = [name for name in _USUAL_FILES if config.value(name)]
     is_direct = config.text("pg.sslnegotiation") == "direct"
     if not config.was_set("pg.sslmode"):
@@ -223,7 +223,7 @@ def _sslmode(config: Config) -> str:
 
 
 def _tls(config: Config, mode: str) -> tuple[TlsContext, str]:
-    """The context, and the first of its properties that the native engine cannot honour."""
+    """Build the TLS context. Also return the first TLS property in use that the native engine does not support."""
     trusts_system = _trusts_system(config)
     config = _with_usual_files(config)
     if trusts_system:
@@ -259,8 +259,10 @@ def _add_revocations(context: TlsContext, config: Config) -> None:
 
 
 def _with_usual_files(config: Config) -> Config:
-    """Set the files of TLS that variables name, or that are in ``~/.postgresql``. go-ycsb has no properties for the
-    files of TLS. Its library finds them as PostgreSQL's own does."""
+    """Fill in unset TLS file properties from environment variables or ``~/.postgresql``.
+
+    go-ycsb has no properties for these files, and its library finds them in this way, like libpq.
+    """
     for name, file in _USUAL_FILES.items():
         variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)
         if config.value(name):

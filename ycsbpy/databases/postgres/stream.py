@@ -1,8 +1,8 @@
-"""Opens a connection of the Python path, and hands it to asyncpg in the middle of the login.
+"""Opens a connection and hands it to asyncpg in the middle of the login.
 
-asyncpg has no channel binding, does not check which login a server asks for, and cannot connect to one address under
-another name. It also takes no connected socket. So it gets a stand-in for the event loop, whose ``create_connection``
-returns our connection, and repeats the server's last request to it.
+asyncpg has no channel binding, does not check the authentication method, and cannot connect to an address under a
+different host name. Nor does it accept a connected socket. So it gets an event loop proxy whose ``create_connection``
+returns the existing connection and replays the server's last request.
 """
 
 from __future__ import annotations
@@ -31,14 +31,15 @@ _LONGEST_MESSAGE = 1 << 20
 
 
 async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple[Any, Stream]:
-    """A connection of asyncpg, and the stream below it. Raises the errors of ``Handshake`` and those of asyncpg."""
+    """Log in, and return the asyncpg connection and its underlying stream. Raises the errors of ``Handshake`` and
+    asyncpg."""
     stream = Stream()
     try:
         handshake = Handshake(stream, settings, attempt)
         request = await handshake.begin()
         if request.needs_password and (settings.channel_binding != "disable" or settings.allowed_logins is not None):
             request = await handshake.authenticate(request, stream.peer_certificate)
-        library = await asyncpg.connect(  # each argument that is left out would come from a variable
+        library = await asyncpg.connect(  # omitted arguments would come from the environment
             loop=_LoopWithConnection(stream, request.message),
             host="localhost" if attempt.server.socket else attempt.server.host,
             port=attempt.server.port,
@@ -51,7 +52,7 @@ async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple
             krbsrvname=settings.kerberos_name,
             gsslib="gssapi",
             timeout=None,
-            statement_cache_size=0,  # then the library names no statement, and sends such a one with each call
+            statement_cache_size=0,  # statements are then unnamed, and sent with each call
         )
     except BaseException as error:
         stream.abort()
@@ -68,7 +69,7 @@ async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple
 
 
 class Stream(asyncio.Protocol):
-    """The bytes of a connection of the Python path during its login. The native engine has ``Wire`` for this."""
+    """The byte stream of a connection until asyncpg takes it over. The native engine's equivalent is ``Wire``."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
@@ -97,7 +98,7 @@ class Stream(asyncio.Protocol):
         return bytes(self._transport.get_extra_info("ssl_object").getpeercert(binary_form=True))
 
     async def send(self, data: bytes) -> None:
-        if self._end is None:  # otherwise ``receive`` gets the server's last words, or tells of the end
+        if self._end is None:  # otherwise ``receive`` reports the last message or the disconnect
             self._transport.write(data)
 
     async def receive(self, count: int) -> bytes:
@@ -124,7 +125,7 @@ class Stream(asyncio.Protocol):
         self._has_news.set()
 
     def hand_over(self, protocol: asyncio.Protocol, repeated: bytes) -> Any:
-        """Let another protocol go on as if it had sent the first message. Returns its transport."""
+        """Transfer the connection to ``protocol``, as if that had sent the startup message. Return its transport."""
         transport: Any = _TransportAfterStartup(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
@@ -136,13 +137,15 @@ class Stream(asyncio.Protocol):
         return transport
 
     def detach_socket(self) -> socket.socket | None:
-        """Take the socket from asyncpg's open connection, which must be terminated next. The server notices neither."""
+        """Detach the socket from asyncpg's connection, which the caller must then terminate. The server sees no
+        disconnect."""
         assert self.handed_over is not None
         return self.handed_over.detach()
 
 
 class _TransportAfterStartup:
-    """Drops the first message, which was sent already. Later ones go straight to the real transport."""
+    """A transport wrapper that drops asyncpg's startup message, which was already sent, and forwards all later
+    writes."""
 
     def __init__(self, transport: asyncio.Transport) -> None:
         self._transport = transport
@@ -158,14 +161,15 @@ class _TransportAfterStartup:
         return None if own is None else duplicate_socket(own.fileno())
 
     def get_extra_info(self, _name: str) -> None:
-        """The socket is set up already, and may be closed."""
+        """Return ``None``, so that asyncpg does not configure the socket. It is already configured, and may be
+        closed."""
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._transport, name)
 
 
 class _LoopWithConnection:
-    """The running loop, except that its only connection is the stream."""
+    """An event loop proxy whose ``create_connection`` returns an already connected stream."""
 
     def __init__(self, stream: Stream, repeated: bytes) -> None:
         self._loop = asyncio.get_running_loop()

@@ -1,4 +1,4 @@
-"""What our sessions in PostgreSQL are doing. Any user may see that for the sessions of the same user."""
+"""Samples the activity of the benchmark's sessions in PostgreSQL. Users need no privilege to see their own sessions."""
 
 from __future__ import annotations
 
@@ -33,9 +33,12 @@ SELECT state, wait_event_type, wait_event, CASE WHEN state = 'active' THEN left(
 FROM ours WHERE state <> 'active' OR strpos(query, '{NOTES}') = 0 GROUP BY 1, 2, 3, 4
 UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LEFT JOIN ours USING (pid)
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
-"""Our sessions in groups, and then the head of the oldest queue for a lock, with its pid and the count 0. Asking for
-the holders of all locks would stop the server's lock manager for each waiting session. The view ``pg_stat_activity``
-has joins, which take longer to plan."""
+"""The query that counts the benchmark's sessions by state, wait event and statement.
+
+A last row, with a pid and the count 0, is the root blocker of the oldest lock wait. Looking up all blockers would stall
+the lock manager once per waiting session. The view ``pg_stat_activity`` is avoided, because its joins take longer to
+plan.
+"""
 
 _BY_EVENT = {
     "lock:transactionid": Activity.ROW_LOCK,
@@ -67,7 +70,7 @@ _BY_EVENT = {
     "ipc:parallelfinish": Activity.RUNNING,
     "ipc:bgworkershutdown": Activity.RUNNING,
 }
-"""In lower case, because versions differ in that."""
+"""The activity for each wait event. The keys are in lower case, because the case varies between versions."""
 _BY_TYPE = {"": Activity.RUNNING, "lwlock": Activity.LATCH, "bufferpin": Activity.LATCH, "lock": Activity.LATCH}
 
 
@@ -81,7 +84,7 @@ def postgres_sampler(calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bo
 
 
 def _look_of(rows: Sequence[Sequence[Any]]) -> Look:
-    """The sample in the rows of ``SAMPLE``."""
+    """Build an activity sample from the rows of ``SAMPLE``."""
     seen, holder = [], None
     for *texts, sessions in rows:
         state, kind, event, query = ((text or b"").decode(errors="replace") for text in texts)
