@@ -1,1 +1,1 @@
-"""What the SQL databases share. ``driver`` and ``catalog`` do the work, and each database adds a ``dialect``."""
+"""Code shared by the SQL databases. ``driver`` and ``catalog`` do the work, and each database adds a ``dialect``."""

@@ -1,4 +1,4 @@
-"""The tables of an SQL database. The notes about them are rows of the table ``ycsbpy_notes`` in their schema."""
+"""Table management for SQL databases. A table's metadata is stored in the table ``ycsbpy_notes`` in the same schema."""
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ __all__ = ["SqlCatalog"]
 T = TypeVar("T")
 
 _CREATED_MEANWHILE = ("unique_violation", "duplicate_table", "duplicate_object")
-"""PostgreSQL's IF NOT EXISTS fails like this if two commands create a table at the same moment."""
+"""The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
 _UNKNOWN_DESIGN = Design(belongings=("any partitions, indexes or options (they could not be read)",))
 
 
@@ -47,8 +47,10 @@ class SqlCatalog(Catalog):
         statements: Statements,
         length: int,
     ) -> None:
-        """New tables are for values of up to ``length`` bytes. Statements on a whole table take a connection of the
-        ``clients``, so that notes are written meanwhile."""
+        """Create a catalog whose new tables hold values of up to ``length`` bytes.
+
+        Whole-table statements use a connection from ``clients``, so that they do not block metadata writes.
+        """
         self._dialect = dialect
         self._calls = calls
         self._spare = spare
@@ -57,7 +59,7 @@ class SqlCatalog(Catalog):
         self._length = length
         self._names: dict[str, TableName] = {}
         self._why_replaced: dict[str, str] = {}
-        """For the tables of ``plan_reload``; empty for one that stays."""
+        """The reason why ``plan_reload`` decided to recreate each table; empty if the table is only truncated."""
         self.optional = OptionalQuestions(dialect, calls, spare)
 
     async def notes(self, table: str) -> dict[str, str]:
@@ -90,7 +92,7 @@ class SqlCatalog(Catalog):
         await self.ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
 
     async def delete_note(self, table: str, name: str) -> None:
-        """A user who may not delete leaves an empty note, which counts as none."""
+        """Delete a metadata entry. Without the DELETE privilege, set it to an empty string, which counts as deleted."""
         notes, about = await self.place_of_notes(table)
         where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
         delete, empty = f"DELETE FROM {notes} {where}", f"UPDATE {notes} SET note = '' {where}"
@@ -104,7 +106,7 @@ class SqlCatalog(Catalog):
         return isinstance(rows, Result) or not rows
 
     async def create(self, table: str) -> None:
-        """Raises ``UsageError`` if the table exists and cannot hold the records."""
+        """Create the table unless it exists. Raises ``UsageError`` if an existing table cannot hold the records."""
         layout = await self.look_at(table)
         if not layout.exists:
             fields = self._statements.fields
@@ -130,7 +132,7 @@ class SqlCatalog(Catalog):
         return []
 
     async def _drop_for_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
-        """Empty the table or drop it, and say what stays of its layout and what is lost."""
+        """Truncate or drop the table before a load. Return messages about the customisations that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_with_rows
         parts = printable(", ".join((*layout.traits, *layout.design.belongings)), 400)
         remarks = []
@@ -154,10 +156,11 @@ class SqlCatalog(Catalog):
     # -- for the driver and its checks
 
     def plan_reload(self, table: str, longest_key: int) -> bool:
-        """Decide whether ``dropdata`` only empties the table, as it was last seen.
+        """Return whether ``dropdata`` will truncate the table rather than recreate it, based on its cached layout.
 
-        The table stays if a new one would have the same columns, because the user may not see all that its owner has
-        set. With other columns, it stays if it has anything to lose and can hold the records."""
+        The table is kept if a new one would have the same columns, because it may have settings that the user cannot
+        see. With different columns, it is kept if it has customisations and can hold the records.
+        """
         layout = self._statements.layout(table)
         misfit = self._misfit(layout, writes=True) or self.misfit_for_inserts(layout, longest_key)
         why_replaced = f"it {misfit}" if misfit else layout.design.why_not_emptied
@@ -172,17 +175,17 @@ class SqlCatalog(Catalog):
         return wanted == {name: column.length for name, column in layout.columns.items()}
 
     async def look_at(self, table: str) -> Layout:
-        """Ask the server how the table is now, and adapt the statements to it."""
+        """Fetch the table's current layout from the server, and adapt the statements to it."""
         layout = await self._layout(await self._name(table))
         self._statements.use(table, layout)
         return layout
 
     def last_layout(self, table: str) -> Layout:
-        """How the table was at the last ``look_at``."""
+        """Return the layout cached by the last ``look_at``."""
         return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:
-        """Raise ``UsageError`` if the table, as it was last seen, cannot hold the records."""
+        """Raise ``UsageError`` if the table's cached layout cannot hold the records."""
         layout = self._statements.layout(table)
         if problem := self._misfit(layout, writes=writes):
             advice = "choose another with --table"
@@ -191,7 +194,7 @@ class SqlCatalog(Catalog):
             raise UsageError(f"the table {printable(table)} {problem}; {advice}")
 
     def misfit_for_inserts(self, layout: Layout, longest_key: int) -> str:
-        """Why no record can be inserted into a table that has all columns; empty if one can."""
+        """Return why inserts would fail although the table has all columns, or an empty string if they would work."""
         written = {self._dialect.column_name(name) for name in (KEY, *self._statements.fields)}
         for name, column in layout.columns.items():
             if column.is_required and name not in written:
@@ -202,21 +205,22 @@ class SqlCatalog(Catalog):
         return ""
 
     async def choose_insert(self, table: str) -> None:
-        """An insert that replaces a record needs the right to update. Without that, inserts are plain."""
+        """Fall back from upserts to plain inserts if the user lacks the UPDATE privilege."""
         statements = self._statements
         refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), 1 + len(statements.fields))
         if refusal is not None and refusal.error == NOT_ALLOWED:
             statements.use(table, replace(statements.layout(table), replaces=False))
 
     async def may_create(self, table: str) -> bool:
-        """Raises ``NotSupportedError`` if the user may create only narrower tables."""
+        """Return whether the user may create the table. Raises ``NotSupportedError`` if only narrower tables are
+        allowed."""
         width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length)
         await self.optional.ask("the width of a row", width)
         asking = partial(self._dialect.may_create, table=await self._name(table))
         return await self.optional.ask("the privilege to create a table", asking) is not False
 
     async def refusal_of(self, sql: str, parameters: int) -> Result | None:
-        """What the server has against a statement with that many parameters, which is not run."""
+        """Run EXPLAIN on a statement with the given number of parameters, and return the server's error, if any."""
         explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
         return await self.optional.ask("the user's privileges", explain)
 
@@ -241,8 +245,7 @@ class SqlCatalog(Catalog):
         return ""
 
     async def _name(self, table: str) -> TableName:
-        """The table that a name means. A name keeps its meaning while the driver is open, also if its table is
-        dropped."""
+        """Resolve a table name. The result is cached while the driver is open, even if the table is dropped."""
         if table not in self._names:
             name = await self._resolve_name(table)
             if name != self._statements.layout(table).name:
@@ -251,7 +254,8 @@ class SqlCatalog(Catalog):
         return self._names[table]
 
     async def _resolve_name(self, table: str) -> TableName:
-        """``a.b`` is the table b in the schema a, unless a table has that very name or there is no such schema."""
+        """Resolve ``a.b`` to table b in schema a, unless a table is literally named ``a.b`` or there is no such
+        schema."""
         if (parts := schema_and_table(table)) is None:
             return TableName(table)
         whole, in_schema = TableName(table), TableName(parts.table, schema=parts.schema)
@@ -276,7 +280,7 @@ class SqlCatalog(Catalog):
         return Layout(name, exists=True, columns=columns, key=key, replaces=key.is_unique, design=design)
 
     async def _exists(self, name: TableName, failure: Result) -> bool:
-        """Whether a table exists, after the question about its columns has ended with this ``failure``."""
+        """Return whether a table exists, given the ``failure`` of the query for its columns."""
         if failure.error == NO_TABLE:
             return False
         sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"
@@ -284,7 +288,7 @@ class SqlCatalog(Catalog):
         return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
 
     async def place_of_notes(self, table: str) -> tuple[str, str]:
-        """The table with the notes, and the name that this table has in it."""
+        """Return the qualified name of the metadata table, and the key under which it stores ``table``."""
         name = await self._name(table)
         return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)
 
@@ -292,15 +296,16 @@ class SqlCatalog(Catalog):
         await self.command_on_whole(f"{words} {self._dialect.qualified(await self._name(table))}")
 
     async def command_on_whole(self, sql: str) -> None:
-        """Run a statement that may work on all rows of a table."""
+        """Run a statement that may process a whole table, with a very long timeout."""
         await self.work_on_whole(lambda connection: connection.command(sql))
 
     async def work_on_whole(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
-        """The same for several statements on one connection."""
+        """Run ``work`` on a client connection, with a timeout long enough for whole-table statements."""
         return await self._calls.ask(self._clients, work, seconds=UNMEASURED_S)
 
     async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
-        """Do some work on the catalog's own connection. Errors with the ``expected`` names are returned."""
+        """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected`` are returned instead of
+        raised."""
 
         async def attempt(connection: SqlConnection) -> T | Result:
             try:

@@ -1,4 +1,4 @@
-"""Makes the engine's connections for users' own SQL, and says what their errors mean."""
+"""Opens the native engine connections that carry a scenario's SQL, and converts their errors to exceptions."""
 
 from __future__ import annotations
 
@@ -31,9 +31,10 @@ if TYPE_CHECKING:
 __all__ = ["Channels"]
 
 _MOST_PREPARED = 2000
-"""For each connection. A text can need several, for values of different types and lists of different lengths."""
+"""The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
+types and list lengths."""
 _OUR_SHARE = 0.9
-"""Of a server's limit for all connections together."""
+"""The fraction of the server-wide prepared statement limit that all clients together may use."""
 
 _CONFLICTS = {
     "0/40001": WRITE_CONFLICT,
@@ -41,13 +42,14 @@ _CONFLICTS = {
     "1213": "deadlock",
     **dict.fromkeys(("1020", "8002", "8022", "9007"), WRITE_CONFLICT),
 }
-"""By PostgreSQL's codes, and by the numbers of MySQL, MariaDB and TiDB."""
+"""The conflict error name for each PostgreSQL SQLSTATE, and for each MySQL, MariaDB or TiDB error number."""
 _MISTAKES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
-"""The SQLSTATEs of statements that are wrong, or that break a rule of the schema. They have changed nothing."""
+"""The SQLSTATE classes for invalid statements and constraint violations. Such a statement has changed nothing."""
 _WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
-"""The same among MySQL's errors with the general SQLSTATE."""
+"""The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
 _AMBIGUOUS_RESULT = "40003"
-"""After any other error, a query has changed nothing, even if it calls a function that writes."""
+"""The SQLSTATE for an unknown outcome. After any other error, a query has changed nothing, even if it calls a function
+that writes."""
 _WRONG_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _WRONG_INFERENCES = ("invalid input syntax for type interval", "could not determine data type of parameter")
 _MISPLACED_LIST = re.compile(r'invalid input syntax for type [\w ]+: "\{.*|operator does not exist: [^[]* text\[\]')
@@ -55,19 +57,21 @@ _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $
 
 
 class Channels(Connector[SqlChannel]):
-    """``path`` logs in, as it does for the built-in workloads."""
+    """Opens the native SQL connections of a scenario. The engine adapter logs in, as it does for the built-in
+    workloads."""
 
     set_up: Callable[[SqlChannel], Awaitable[None]] | None = None
     may_have_settings = False
-    """Whether a function outside of the clients, such as a schema, may have used some of the connections."""
+    """Whether a hook such as ``schema`` may have used some connections, and so changed their session settings."""
 
     def __init__(self, dialect: Dialect, path: ServerPath, clients: int) -> None:
-        """``clients`` are those of all workers."""
+        """Create the connector. ``clients`` is the total number of clients over all workers."""
         self._dialect, self._path, self._clients = dialect, path, clients
         self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
-        """A heap. A connection's number decides its server, so a new connection takes the lowest free number."""
+        """A heap of reusable connection numbers. The number determines the server, so a new connection takes the
+        lowest."""
 
     async def connect(self) -> SqlChannel:
         wire, number = Wire(), heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers)
@@ -102,7 +106,7 @@ class Channels(Connector[SqlChannel]):
             wire.cancel_call(duplicate_socket(wire.fd))
 
     def most_prepared(self) -> int:
-        """The size of each connection's prepared statement cache; 0 if nothing is prepared."""
+        """Return the size of each connection's prepared statement cache; 0 if statements are not prepared."""
         if not self._dialect.names_statements:
             return 0
         if (limit := self._dialect.prepared_limit) is None:
@@ -139,7 +143,8 @@ class Channels(Connector[SqlChannel]):
     def refused(
         self, server: str, code: str, text: str, is_reversible: bool, autocommit_effect: int | None, /
     ) -> StatementError | None:
-        """Like ``error_of``. If the error shows a failover, the connections to this server are renewed."""
+        """Convert a server error to an exception with ``error_of``, and trigger a reconnect if the error indicates a
+        failover."""
         error = self.error_of(code, text, autocommit_effect, is_reversible=is_reversible)
         if error is not None and self.renewals.is_sign(error.result):
             self.renewals.note_sign(server, error.result.detail)
@@ -148,7 +153,8 @@ class Channels(Connector[SqlChannel]):
     def error_of(
         self, code: str, text: str, autocommit_effect: int | None, *, is_reversible: bool
     ) -> StatementError | None:
-        """The exception for an error of the server; ``None`` if the server ends the connection after it."""
+        """Build the exception for a server error. Return ``None`` if the server closes the connection after this
+        error."""
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, text)
         if result is None:
@@ -166,8 +172,11 @@ class Channels(Connector[SqlChannel]):
         return StatementError(outcome, result.error, result.detail + advice, is_mistake=is_mistake)
 
     def refused_midway(self, error: StatementError, statement: bytes, was_in_transaction: bool, /) -> StatementError:
-        """The exception for a statement with an unknown effect that has failed after it began. A procedure may have
-        committed a part, except in a transaction of PostgreSQL. MySQL also commits before it changes a schema."""
+        """Build the exception for a statement with unknown effects that failed during execution.
+
+        A procedure may have committed part of its work, except inside a PostgreSQL transaction. MySQL also commits
+        implicitly before DDL.
+        """
         text, syntax = statement.decode(), self._dialect.syntax
         wrong_call = _WRONG_CALL.search(error.result.detail)
         if wrong_call and re.search(rf"\b{wrong_call[1]}\b", text):  # the statement's own procedure has not begun
@@ -179,13 +188,14 @@ class Channels(Connector[SqlChannel]):
         return StatementError(outcome, error.result.error, error.result.detail, is_mistake=error.is_mistake)
 
     def displaced(self, server: str, count: int, /) -> None:
-        """That many prepared statements had to make room for others."""
+        """Log that ``count`` prepared statements were evicted from a full cache."""
         advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.prepared_limit is not None:
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
         connection_log().displaced(server, count, advice)
 
     def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
+        """Build the exception for a statement whose connection was lost or closed."""
         outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN
         return StatementError(outcome, error, safe_text(detail), is_mistake=error == "result_too_large")
 

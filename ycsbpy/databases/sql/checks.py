@@ -1,4 +1,5 @@
-"""Refuses a job that this server, this table or this user cannot do, before anything is written."""
+"""Validates a job against the server's limits, the table's columns and the user's privileges, before anything is
+written."""
 
 from __future__ import annotations
 
@@ -24,26 +25,30 @@ __all__ = ["Checks"]
 _READING = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATING = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _UNDECLARED = _READING | _UPDATING | {"INSERT", "DELETE"}
-"""The operations of a workload that does not say which it has. It is not refused for what it may never do."""
+"""The operations assumed for a workload that declares none. Checks skip them, because the workload may never perform
+them."""
 _ANY_WIDTH = ("cockroach", "cdb")
-"""The databases that lack the limits of their family."""
+"""The databases that use PostgreSQL's protocol, but do not have its table width limits."""
 _ONLY_READS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 
 @dataclass(frozen=True, slots=True)
 class Checks:
-    """The checks of one job: ``check_records`` needs no server, and ``perform`` asks it."""
+    """Validates one job before it starts. ``check_records`` works offline, and ``perform`` queries the server."""
 
     dialect: Dialect
     catalog: SqlCatalog
     statements: Statements
     intent: Intent
     is_open: bool
-    """Whether the driver has asked the server for its limits."""
+    """Whether the driver has connected and fetched the server's limits."""
 
     def check_records(self) -> None:
-        """Refuse records that are too large. Unless the driver ``is_open``, the limits are those that no setting of
-        the server raises; these include the width of a table."""
+        """Reject records that are too large.
+
+        Before the driver is open, only the hard limits that no server setting can raise are checked, including the
+        table width.
+        """
         if self.intent.is_scenario:
             return
         operations, config = self._operations(), self.intent.config
@@ -137,7 +142,7 @@ class Checks:
             )
 
     def _needed_rights(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
-        """A statement for each right that is needed, with the number of its parameters."""
+        """Yield each required privilege, with a statement that tests it and the statement's parameter count."""
         statements, table, field = self.statements, self.intent.table, self.statements.fields[:1]
         if operations - {"INSERT"}:
             query, _ = statements.read(table, None)

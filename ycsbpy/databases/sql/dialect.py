@@ -1,7 +1,7 @@
-"""What a family of SQL servers must provide: connections, the meaning of its errors, and its way to write statements.
+"""The interface that each family of SQL servers implements: connections, error classification and SQL generation.
 
 Keys and values are always parameters, and names are always quoted. Parameters are ``str``, ``int`` or ``None``; text in
-answers is ``bytes``.
+results is ``bytes``.
 """
 
 from __future__ import annotations
@@ -41,16 +41,19 @@ __all__ = [
 ]
 
 NO_TABLE, NOT_ALLOWED = "no_such_table", "not_allowed"
-"""Names of errors that the shared code looks for."""
+"""The dialect-independent error names for a missing table and a missing privilege."""
 STATEMENTS = 64
-"""The prepared statements that a connection keeps."""
+"""The size of each connection's prepared statement cache."""
 
 _NOT_APPLIED = ("0A", "21", "22", "23", "25", "28", "3D", "3F", "40001", "40P01", "42", "53", "54", "55")
 
 
 def proves_failure(sqlstate: str) -> bool:
-    """Whether a statement with this error has changed nothing. After others, such as an interruption or CockroachDB's
-    ambiguous result (40003), it may have been committed."""
+    """Return whether this SQLSTATE proves that the statement changed nothing.
+
+    After other errors, such as an interruption or CockroachDB's ambiguous result (40003), the statement may have been
+    committed.
+    """
     return sqlstate.startswith(_NOT_APPLIED)
 
 
@@ -65,11 +68,14 @@ class NotCommittedError(Exception):
 
 
 class SqlConnection(ABC):
-    """One connection of the Python path, whatever its library is. Each statement commits by itself, unless it is
-    between ``begin`` and ``end``. ``rows`` and ``change`` confirm that with ``check_committed``."""
+    """A connection through a Python client library.
+
+    Statements autocommit, except between ``begin`` and ``end``. ``rows`` and ``change`` verify this with
+    ``check_committed``.
+    """
 
     place: str
-    """Its server, for messages."""
+    """The server's label, for messages."""
     _has_begun = False
 
     async def begin(self) -> None:
@@ -90,15 +96,18 @@ class SqlConnection(ABC):
             raise
 
     def check_committed(self) -> None:
-        """Close the connection and raise ``NotCommittedError`` if the last reply came in a transaction that is not
-        ours. Nobody would commit a write there, and a read may see old data."""
+        """Close the connection and raise ``NotCommittedError`` if the session is in a transaction that ``begin`` did
+        not start.
+
+        In such a transaction, writes would never be committed, and reads may be stale.
+        """
         if self.is_in_transaction() and not self._has_begun:
             self.abort()
             raise NotCommittedError
 
     @abstractmethod
     def is_in_transaction(self) -> bool:
-        """What the status of the last reply says."""
+        """Return whether the last response reported an open transaction."""
 
     @abstractmethod
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
@@ -114,7 +123,7 @@ class SqlConnection(ABC):
 
     @abstractmethod
     async def leave(self) -> None:
-        """Say goodbye, so that the server logs no lost connection."""
+        """Close the connection gracefully, so that the server does not log it as aborted."""
 
     @abstractmethod
     def abort(self) -> None: ...
@@ -124,38 +133,40 @@ class SqlConnection(ABC):
 
 
 class Dialect(Connector[SqlConnection]):
-    """One family of SQL servers: it makes their connections, reads their errors, and writes their SQL. What depends on
-    the server is right after ``identify``."""
+    """Opens connections, classifies errors and generates SQL for one family of SQL servers.
+
+    Server-dependent attributes are valid only after ``identify``.
+    """
 
     library: ClassVar[str]
     syntax: ClassVar[Syntax]
     most_parameters: ClassVar[int]
     analyze: ClassVar[str]
-    """The words before a table's name that update its statistics."""
+    """The SQL command that updates a table's statistics, without the table name."""
     note_type: ClassVar[str]
-    """The type of a column for long texts."""
+    """The column type for long metadata texts."""
     find_schema: ClassVar[str]
-    """The query that has a row if its parameter is the name of a schema."""
+    """A query that returns a row if the schema named by its parameter exists."""
     session_setup: Sequence[str] = ()
-    """The statements that follow each login."""
+    """The statements to run after each login."""
     lost_with_rows = ""
-    """What a table loses even if it is only emptied."""
+    """A description of what TRUNCATE discards besides rows, for messages."""
     index_hint = ""
-    """The words after a table's name that make a read use the primary key."""
+    """The index hint that makes a read use the primary key. It follows the table name."""
     names_statements = True
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
     prepared_limit: int | None = None
-    """How many statements all connections together may prepare."""
+    """The server-wide limit on prepared statements, if there is one."""
     shard = WHOLE
     is_run = False
     has_pooler = False
     only_reads = False
     """Whether the server is known to refuse all writes."""
     statement_bytes = 2**30 - 2**20
-    """The most bytes in the parameters of a statement."""
+    """The maximum total size of a statement's parameters."""
 
     def __init__(self, name: str, login: Login, addresses: Sequence[tuple[str, int]] = ()) -> None:
-        """``addresses`` replace the login's, and get connections in turn."""
+        """Create the dialect. If given, ``addresses`` replace the login's address, and are used round-robin."""
         self.login = login
         self.addresses = list(addresses) or [(login.host, login.port)]
         self.socket = login.socket
@@ -168,25 +179,26 @@ class Dialect(Connector[SqlConnection]):
         self._is_tls_settled = login.needs_tls
 
     def variables_statement(self) -> str:
-        """The statement that sets the user's session variables at a login, which fails if the server refuses it."""
+        """Return the statement that sets the user's session variables at login. If it is rejected, the login fails."""
         return ""
 
     def call_it(self, name: str) -> None:
-        """Give the server the name that it has in messages."""
+        """Set the server's product name for messages."""
         self._name, self.place = name, f"{name} at {self.address}"
 
     def connections_for(self, clients: int) -> int:
-        """One for each client. A single process with fewer clients than servers still uses all servers."""
+        """Return the number of connections to open: one per client, and in an unsharded run at least one per server."""
         return max(clients, len(self.addresses)) if self.shard.is_whole else clients
 
     def address_of(self, number: int, skipped: int = 0) -> tuple[str, int]:
-        """The server of a client's connection. The connections of all shards together go to the servers round-robin.
-        A connection moves on by the servers that it has ``skipped``."""
+        """Return the server address for a client's connection.
+
+        Connections are assigned round-robin across all shards. ``skipped`` advances past that many servers.
+        """
         return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
 
     def plan_connections(self, numbers: range) -> None:
-        """Let the next calls of ``connect`` make the clients' connections with these numbers. Later calls go to all
-        servers in turn."""
+        """Assign the next ``connect`` calls to the servers of these connection numbers. Later calls go round-robin."""
         later = (self.address_of(0, skipped) for skipped in itertools.count())
         self._turns = itertools.chain(map(self.address_of, numbers), later)
 
@@ -209,7 +221,7 @@ class Dialect(Connector[SqlConnection]):
 
     @contextmanager
     def trying(self, host: str, port: int) -> Iterator[None]:
-        """Around an attempt to connect. If one of several servers fails, the next attempt goes to another one."""
+        """Wrap a connection attempt, and log the server as excluded if it fails and there are other servers."""
         try:
             yield
         except (Exception, asyncio.CancelledError) as error:
@@ -219,7 +231,7 @@ class Dialect(Connector[SqlConnection]):
             raise
 
     async def _connect_securely(self, host: str, port: int) -> SqlConnection:
-        """With ``sslmode=prefer``, the first connection decides for all."""
+        """Connect, falling back to plaintext if ``sslmode=prefer`` allows it. The first connection decides for all."""
         try:
             connection = await self.connect_to(host, port)
         except NoTlsError:
@@ -231,7 +243,8 @@ class Dialect(Connector[SqlConnection]):
         return connection
 
     async def connect_to(self, host: str, port: int) -> SqlConnection:
-        """Like ``connect``, with ``socket`` and ``tls``. Raises ``NoTlsError``, and the library's errors."""
+        """Connect to one server, using the current ``socket`` and ``tls``. Raises ``NoTlsError`` or the library's
+        errors."""
         raise NotImplementedError
 
     @abstractmethod
@@ -255,27 +268,28 @@ class Dialect(Connector[SqlConnection]):
 
     @abstractmethod
     def refusal(self, error: Exception) -> Result | None:
-        """As ``Calls`` needs it."""
+        """Convert a library exception to the result of a write, or return ``None`` if the connection is no longer
+        usable."""
 
     @abstractmethod
     def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
-        """The result of a write that the server has answered with this error; ``None`` if it ends the connection."""
+        """Convert a server error to the result of a write, or return ``None`` if the error closes the connection."""
 
     @abstractmethod
     async def identify(self, connection: SqlConnection) -> str:
-        """Learn which server of the family this is, and return its name and version."""
+        """Detect the server product, and return its name and version."""
 
     @abstractmethod
     def begin_statements(self, level: str) -> Sequence[str]:
-        """The statements that begin a transaction with an isolation level, such as ``READ COMMITTED``."""
+        """Return the statements that begin a transaction at an isolation level, such as ``READ COMMITTED``."""
 
     @abstractmethod
     def folded(self, table: str) -> str:
-        """The same text for all spellings that mean one table."""
+        """Normalise the case of a table name, so that equivalent spellings compare equal."""
 
     @abstractmethod
     def column_name(self, name: str) -> str:
-        """The same for a column."""
+        """Normalise the case of a column name, so that equivalent spellings compare equal."""
 
     @abstractmethod
     def quoted(self, name: str) -> str: ...
@@ -285,23 +299,23 @@ class Dialect(Connector[SqlConnection]):
 
     @abstractmethod
     def unpadded(self, column: str) -> str:
-        """The expression for a column's value without its padding."""
+        """Return an SQL expression for a column's value without its padding."""
 
     @abstractmethod
     def mark(self, number: int) -> str:
-        """The place of a parameter; the first has the number 1."""
+        """Return the placeholder for a parameter, numbered from 1."""
 
     @abstractmethod
     def key_type(self, length: int) -> str:
-        """The type of a column whose texts are compared by their bytes."""
+        """Return a string column type that compares bytewise."""
 
     @abstractmethod
     def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
-        """The words after an insert that make it replace rows that exist. The names are quoted already."""
+        """Return the clause that turns an INSERT into an upsert. The column names must already be quoted."""
 
     @abstractmethod
     async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        """The columns of a table, by ``column_name``."""
+        """Fetch a table's columns, keyed by their normalised names."""
 
     @abstractmethod
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex: ...
@@ -310,35 +324,38 @@ class Dialect(Connector[SqlConnection]):
     async def design(self, connection: SqlConnection, table: TableName) -> Design: ...
 
     def unmet_wish(self, design: Design | None) -> str:
-        """A warning if the table is not as the user's properties ask. A new table has no ``design`` yet."""
+        """Return a warning if the table does not match the user's properties. ``design`` is ``None`` for a new
+        table."""
         return ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
-        """Let the server plan a statement with that many parameters, which checks the user's rights. It is not run."""
+        """Run EXPLAIN on a statement with dummy parameters, which checks the user's privileges without executing it."""
         await connection.rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
     def too_wide(self, count: int, length: int) -> str:
-        """Why no table can hold records with that many fields of that length; empty if one can."""
+        """Return why a table cannot have ``count`` fields of ``length`` bytes, or an empty string if it can."""
 
     @abstractmethod
     def too_large(self, size: int) -> str:
-        """Why the server refuses a write of that many bytes, with the remedy; empty if it does not."""
+        """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
     def usually_too_wide(self, count: int, length: int) -> str:
-        """The same as ``too_wide`` for a server with the usual settings, if other settings allow wider tables."""
+        """Return why a server with default settings would reject a table this wide, although other settings may allow
+        it; otherwise an empty string."""
         return ""
 
     def cost_of_width(self, count: int, length: int) -> str:
-        """What the user should know before such records are loaded into a new table."""
+        """Return a warning about the storage overhead of records this wide, or an empty string."""
         return ""
 
     async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
-        """Raise ``NotSupportedError`` if only other users may create a table with such fields. Nothing is written."""
+        """Raise ``NotSupportedError`` if creating a table this wide needs a privilege that the user lacks. Nothing is
+        written."""
 
     @abstractmethod
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
-        """False if the user certainly may not create the table. Nothing is written."""
+        """Return false if the user certainly lacks the privilege to create the table. Nothing is written."""
 
     @abstractmethod
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:

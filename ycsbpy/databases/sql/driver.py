@@ -1,5 +1,8 @@
-"""The calls of all SQL drivers. As in go-ycsb, each client has a connection with prepared statements, and each
-statement commits by itself. A table that does not exist has no records."""
+"""The YCSB operations for all SQL drivers.
+
+As in go-ycsb, each client has a connection with prepared statements, and statements autocommit. A missing table is
+treated as having no records.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +81,7 @@ class SqlDriver(Driver):
     )
 
     own_tables_class: ClassVar[str]
-    """The place of a subclass of ``SqlTables``, which only scenarios need."""
+    """The import path of the ``SqlTables`` subclass, which is imported only for scenarios."""
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_names(config)
@@ -89,7 +92,7 @@ class SqlDriver(Driver):
         self._calls = Calls(dialect.login.seconds, self._refusal)
         self._pool = Pool(dialect)
         self._spare = Pool(dialect, 1)
-        """For the catalog, whose notes must neither wait for the clients nor delay them."""
+        """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
         self._length = value_length(config)
         self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
         self._table = config.text("table")
@@ -109,7 +112,8 @@ class SqlDriver(Driver):
             return await self._calls.ask(self._spare, self.dialect.identify)
 
     async def expect_clients(self, count: int) -> None:
-        """The connections of the first clients are made in one go, so that a balancer spreads them evenly."""
+        """Open the clients' connections. The first call opens them all afresh, so that a load balancer spreads them
+        evenly."""
         if not self._has_clients:
             await self.release_connections()
         connections = self.dialect.connections_for(count)
@@ -118,7 +122,7 @@ class SqlDriver(Driver):
         self._has_clients = True
 
     async def release_connections(self) -> None:
-        """End the clients' connections that are idle."""
+        """Close the idle client connections."""
         await _end_idle(self._pool)
 
     async def close(self) -> None:
@@ -135,7 +139,7 @@ class SqlDriver(Driver):
 
     @property
     def rows_per_insert(self) -> int:
-        """The most records that fit into one statement."""
+        """The maximum number of records that fit into one INSERT."""
         count = len(self.statements.fields)
         by_size = self.dialect.statement_bytes // self.statements.insert_bytes(count * self._length)
         return max(1, min(by_size, self.dialect.most_parameters // (1 + count)))
@@ -156,7 +160,7 @@ class SqlDriver(Driver):
         return facts
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """The sessions of scenarios, on connections of the engine."""
+        """Return the session factory for scenarios, which uses native engine connections."""
         from ycsbpy.databases.sql.channels import Channels
         from ycsbpy.databases.sql.key_calls import KeyCalls
         from ycsbpy.databases.sql.key_table import KeyTable
@@ -192,7 +196,7 @@ class SqlDriver(Driver):
 
     @abstractmethod
     async def reading(self) -> Reading:
-        """The server's settings and counters. Raises ``ClusterError``."""
+        """Read the server's settings and counters. Raises ``ClusterError``."""
 
     async def ping(self) -> None:
         with reading_the_leader():
@@ -206,8 +210,11 @@ class SqlDriver(Driver):
         return reading
 
     async def _written_table(self) -> Layout:
-        """The table that decides what a write costs. One of a scenario's tables stands for all, if they are stored in
-        the same way. Otherwise this is a table that does not exist, and the cost is unknown."""
+        """Return the layout of the table that determines the durability of the workload's writes.
+
+        A scenario's first table represents all its tables if they are stored alike. Otherwise, the result is a
+        nonexistent table, and the durability is unknown.
+        """
         usual = self.statements.layout(self._table)
         if usual.exists and not self._own_tables:
             return usual
@@ -217,14 +224,15 @@ class SqlDriver(Driver):
         return await self._catalog.look_at(names[0])
 
     async def _tell_idle_sessions(self, sql: str) -> None:
-        """Send a statement on each connection of a scenario that is not in use. Errors do not matter."""
+        """Send a statement on each idle scenario connection, ignoring errors."""
         if self._channels is not None:
             await self.access(self._table).send_on_idle(sql)
 
     async def _rows_if_allowed(
         self, pool: Pool[SqlConnection], query: Callable[[SqlConnection], Awaitable[Sequence[Sequence[Any]]]]
     ) -> Sequence[Sequence[Any]]:
-        """No rows if the server refuses the query. Raises ``ClusterError`` if it does not answer."""
+        """Run a query, and return no rows if the server rejects it. Raises ``ClusterError`` if the server does not
+        respond."""
         try:
             with reading_the_leader():
                 return await self._calls.ask(pool, query)
@@ -242,7 +250,7 @@ class SqlDriver(Driver):
             return refusal._replace(detail=f"{refusal.detail}; that table has ycsbpy's metadata, and needs {grant}")
         return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
 
-    # -- one record; the most frequent calls pass a coroutine on, because each further one costs CPU time
+    # -- single records; the hottest calls return the inner coroutine, because each wrapper costs CPU time
 
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Coroutine[Any, Any, Result]:
         sql, names = self.statements.read(table, fields if fields is None else tuple(fields))
@@ -264,7 +272,7 @@ class SqlDriver(Driver):
         return (await self._delete_part(table, [key]))[0]
 
     async def _insert(self, connection: SqlConnection, table: str, records: Mapping[bytes, Row]) -> Result:
-        """The rows are locked in the order of their keys, so two batches cannot wait for each other."""
+        """Insert records in one statement, in key order, so that two batches cannot deadlock."""
         names = self.statements.fields
         if any(tuple(row) != names for row in records.values()):
             names = self.statements.in_order([*names, *(name for row in records.values() for name in row)])
@@ -277,7 +285,8 @@ class SqlDriver(Driver):
         return _DONE if inserted >= len(records) else self.result_of_fewer_rows(table)
 
     def result_of_fewer_rows(self, table: str) -> Result:
-        """The result of an insert for which the server counts fewer rows than were sent. It does not say which."""
+        """Return the result for an insert that affected fewer rows than were sent. The server does not report which
+        rows."""
         return _NOT_STORED if self.statements.layout(table).design.counts_inserts else _DONE
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
@@ -294,7 +303,7 @@ class SqlDriver(Driver):
         return await _in_parts(table, rows, self.rows_per_insert, self._insert_part)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        """One statement for each row, as in go-ycsb."""
+        """Update the rows with one statement each, as go-ycsb does."""
         return await _in_parts(table, rows, 1, self._update_part)
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -319,8 +328,11 @@ class SqlDriver(Driver):
         return [await self.update(table, row.key, row.values or {}) for row in rows]
 
     async def _delete_part(self, table: str, keys: Sequence[bytes]) -> list[Result]:
-        """The server says only how many records were missing. They are taken to be the first ones, because workloads
-        delete the oldest records first."""
+        """Delete records in one statement.
+
+        The server reports only a count. The missing records are assumed to be the first keys, because workloads delete
+        the oldest records first.
+        """
         deleted = await self._calls.run(self._pool, WRITES, _delete, self.statements.delete(table, len(keys)), keys)
         if isinstance(deleted, Result):
             return [deleted] * len(keys)
@@ -355,7 +367,7 @@ class SqlDriver(Driver):
         except Exception as error:
             if connection.is_open():
                 await connection.end("ROLLBACK")
-            if type(error) is ValueError:  # of ``change``, so it is for the caller
+            if type(error) is ValueError:  # raised by the callback, so it is for the caller
                 return error
             raise
         await connection.end("COMMIT")
@@ -392,7 +404,7 @@ async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) ->
 
 
 def _record(names: Names, row: Sequence[Any]) -> Row:
-    """The record in a row of an answer. A field that was not written is NULL."""
+    """Convert a result row to a record, omitting NULL fields, which were never written."""
     if all(row):
         return dict(zip(names, row))  # noqa: B905  a key may follow, and the keyword costs time
     return {name: value for name, value in zip(names, row, strict=False) if value is not None}
@@ -407,7 +419,7 @@ def _answer(row: Row | None, fields: Sequence[str] | None) -> Result:
 async def _in_parts(
     table: str, rows: Sequence[Any], size: int, call: Callable[[str, Sequence[Any]], Awaitable[list[Result]]]
 ) -> list[Result]:
-    """Send a batch in parts of ``size`` rows. If one exceeds the time limit, the rest does not wait as long again."""
+    """Send a batch in chunks of ``size`` rows. After a timeout, the remaining rows fail without being sent."""
     results: list[Result] = []
     for start in range(0, len(rows), size):
         results += await call(table, rows[start : start + size])

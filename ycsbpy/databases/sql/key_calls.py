@@ -1,8 +1,7 @@
-"""A scenario's calls on keys and values on an SQL server, with the isolation that they have on TiKV.
+"""The key-value API for scenarios on an SQL server, with the same isolation as on TiKV.
 
-No isolation level gives that by itself. At ``REPEATABLE READ``, InnoDB overwrites what others have committed since the
-snapshot, and PostgreSQL lets an upsert bring back a row that was deleted since. Neither locks an absent key for one
-transaction alone. So:
+No SQL isolation level provides that by itself. At ``REPEATABLE READ``, InnoDB overwrites changes committed since the
+snapshot, and PostgreSQL lets an upsert restore a row deleted since then. Neither locks an absent key exclusively. So:
 
 - An optimistic transaction reads at ``REPEATABLE READ``. Its commit locks the rows that it writes, and compares their
   versions with those of the snapshot. It inserts the keys that were absent, which fails if they exist by now.
@@ -34,7 +33,7 @@ Answer = TypeVar("Answer")
 
 
 class KeyCalls(AutoCommit):
-    """The calls of one operation. Each is one statement, or a transaction if it is too large for that."""
+    """The key-value API for one operation. Each call is one SQL statement, or a transaction if it is too large."""
 
     def __init__(self, session: SqlSession, table: KeyTable, *, atomic: bool) -> None:
         super().__init__(session.sessions.seconds)
@@ -100,8 +99,7 @@ class KeyCalls(AutoCommit):
         return await self._repeat_after_conflicts(swap)
 
     async def _repeat_after_conflicts(self, call: Callable[[], Awaitable[Answer]]) -> Answer:
-        """Repeat a call until it has no conflict, or its time is over. Even a single statement can be the victim of a
-        deadlock."""
+        """Retry a call after conflicts until the timeout. Even a single statement can be a deadlock victim."""
         deadline = time.monotonic() + self._seconds
         while True:
             try:
@@ -112,15 +110,15 @@ class KeyCalls(AutoCommit):
 
 
 class _Snapshot(BufferedTransaction):
-    """The reads of a snapshot, which both kinds of transactions share. The server hears of an SQL transaction only at
-    its first statement."""
+    """Snapshot reads, shared by optimistic and pessimistic transactions. The SQL transaction begins lazily, at its
+    first statement."""
 
     def __init__(self, session: SqlSession, table: KeyTable, *, pessimistic: bool) -> None:
         super().__init__(pessimistic=pessimistic)
         self._table = table
         self._snapshot = cast("SqlTransaction", session.begin(isolation="repeatable read"))
         self._versions: dict[bytes, int | None] = {}
-        """Of the keys that were read in the snapshot; ``None`` for an absent one."""
+        """The snapshot version of each key that was read; ``None`` if the key was absent."""
 
     async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
         rows = await self._table.read(self._snapshot, keys)
@@ -133,7 +131,7 @@ class _Snapshot(BufferedTransaction):
         return _pairs(rows)
 
     async def _end_reading(self) -> None:
-        """End a snapshot in which nothing was written. Its reads are right even if that fails."""
+        """End the read-only snapshot transaction. Errors are ignored, because its reads remain valid."""
         with suppress(AccessError):
             await self._snapshot.commit()
         await self._snapshot.rollback()
@@ -175,7 +173,8 @@ class _Pessimistic(_Snapshot):
         return found
 
     async def _commit(self) -> None:
-        """A key that is deleted without a lock may be absent, so it is first locked by a row without a value."""
+        """Apply the buffered writes and commit. An unlocked key to delete may be absent, so it is first locked by
+        writing a NULL row."""
         table, transaction = self._table, self._locking
         writes = sorted(self._writes.items())
         await table.put(
