@@ -39,7 +39,7 @@ class RawLines:
     """
 
     def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:
-        """Raises ``UsageError`` if the file cannot be written."""
+        """Open the output and start the writer thread. Raises ``UsageError`` if the file cannot be written."""
         self.queue = SampleQueue(_names(names, as_go_ycsb=as_go_ycsb), wide=not as_go_ycsb, totals=as_go_ycsb)
         self._path = path
         self._file: Any = getattr(sys.stdout.buffer, "raw", sys.stdout.buffer)
@@ -53,11 +53,11 @@ class RawLines:
 
     @property
     def held_up_ns(self) -> int:
-        """The total time that clients have waited for the file."""
+        """The total time that clients were blocked because the output was too slow."""
         return self.queue.held_up_ns
 
     def give_up(self) -> None:
-        """Make ``close`` stop waiting for a reader that does not read."""
+        """Make ``close`` stop waiting for a blocked pipe."""
         self._thread.give_up()
 
     def close(self) -> None:
@@ -73,7 +73,7 @@ class RawLines:
 
 
 def _names(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
-    """For each kind and outcome: the first column, the last column, and whether the operation counts in the total."""
+    """Return, per operation kind and outcome, the two labels to write and whether it counts in the total."""
     name = _go_ycsb_name if as_go_ycsb else _own_name
     return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 

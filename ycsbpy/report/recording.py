@@ -1,5 +1,4 @@
-"""Writes all files of a phase. It opens them before the phase, adds data during the phase, and completes them
-afterwards."""
+"""Manages a phase's measurement files: opens them beforehand, feeds them during the phase, and completes them."""
 
 from __future__ import annotations
 
@@ -38,7 +37,7 @@ _WORTH_SAYING_NS = 50_000_000
 
 @dataclass(slots=True)
 class Finished:
-    """Lines about the files of a phase: the written files, warnings, and files that could not be written."""
+    """Messages about a phase's output files: which were written, warnings, and write errors."""
 
     written: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
@@ -56,7 +55,7 @@ def check_outputs(settings: OutputSettings) -> None:
 
 
 class Recording:
-    """The open files of one phase."""
+    """The open measurement files of one phase, such as histogram logs and raw latencies."""
 
     def __init__(self, settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES) -> None:
         self._settings = settings
@@ -124,12 +123,12 @@ class Recording:
             write_file(self._settings.tables_file, final_figures(self._settings, summary, self._show))
 
     def give_up(self) -> None:
-        """Make ``finish`` and ``close`` stop waiting for a reader of the raw lines. Thread-safe."""
+        """Make ``finish`` and ``close`` stop waiting if the raw output's pipe is blocked. Thread-safe."""
         if self._raw is not None:
             self._raw.give_up()
 
     def close(self) -> None:
-        """Close the files that ``finish`` has not completed, and keep the earlier ones."""
+        """Close and discard the files that ``finish`` has not completed. Existing files are kept."""
         while self._open:
             close, files = self._open.pop()
             with suppress(RunError):  # a more important exception is being raised
@@ -154,7 +153,7 @@ def recording(settings: OutputSettings, show: Latency, names: Sequence[str] = KI
 
 
 def final_figures(settings: OutputSettings, summary: Summary, show: Latency) -> str:
-    """Return the figures of a phase in the configured style or exporter format, with a final newline."""
+    """Format a phase's metrics in the configured style or exporter format, with a final newline."""
     if settings.exporter != "none":
         return exported(settings.exporter, summary, show, settings.percentiles)
     return "".join(f"{line}\n" for line in summary_table(summary, show, settings))

@@ -1,4 +1,4 @@
-"""Finds the problems of a report of schema 1, which did not store them. Without them, a failed run would look good."""
+"""Reconstructs the problems of a schema 1 report, which did not store them. Otherwise a failed run would look good."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _LATE_SHARE, _LATE_S = 0.02, 0.1
 
 
 def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
-    """The fields ``phases`` and ``problems`` of the document. Its exit code is the one that the command had."""
+    """Rebuild the ``phases`` and ``problems`` fields of a schema 1 report, so that it has its original exit code."""
     text = checked(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
     allowed = checked(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
     assert isinstance(allowed, AllowedErrors)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["Result", "as_text", "notices", "show"]
 
 _WIDE = 96
-"""From this width on, the table also has p99.9 and the maximum latency."""
+"""The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
 _FEWEST_POINTS, _MOST_POINTS = 4, 60
 _GAP = "    "
 _STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
@@ -40,8 +40,11 @@ _STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The result of a phase. ``problems`` are shown first, the worst at the top, then ``warnings``. ``notes`` are pairs
-    of a title and a sentence that are shown last, such as the cluster and the seed."""
+    """The result of a phase, as a ``rich`` renderable.
+
+    ``problems`` are shown first, the worst at the top, then ``warnings``. ``notes`` are (title, sentence) pairs that
+    are shown last, such as the cluster and the seed.
+    """
 
     summary: Summary
     problems: Sequence[Problem] = ()
@@ -65,7 +68,7 @@ class Result:
 
 
 def as_text(shown: RenderableType, width: int = 80) -> str:
-    """Return the same text without colours, for a file or a string."""
+    """Convert a ``rich`` renderable to plain text without colours."""
     console = _console(file=io.StringIO(), width=width, color_system=None, force_jupyter=False)
     with console.capture() as captured:
         console.print(shown)
@@ -73,7 +76,7 @@ def as_text(shown: RenderableType, width: int = 80) -> str:
 
 
 def show(shown: RenderableType) -> None:
-    """Print to standard output. In a pipe, the lines do not end with the spaces that fill the cells of a table."""
+    """Print a ``rich`` renderable to standard output. In a pipe, trailing spaces are removed."""
     console = _console()
     if console.is_terminal:
         console.print(shown)
@@ -82,7 +85,7 @@ def show(shown: RenderableType) -> None:
 
 
 def notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) -> RenderableType:
-    """A line for each problem, then one for each warning."""
+    """Render a line for each problem, then one for each warning."""
     table = Table.grid(padding=(0, 1))
     for problem in problems:
         sign, style = ("✗", "red") if problem.exit_code else ("!", "yellow")
@@ -109,7 +112,7 @@ def _figures(glance: Glance) -> Text:
 
 
 def _operations(rows: Sequence[Glance], width: int) -> Table:
-    """The table with one line per kind of operation. If the terminal is wide enough, it includes the p99 over time."""
+    """Build the table with a row per kind of operation. A wide enough terminal also gets the p99 over time."""
     columns = {one.title: one.cells for one in columns_of(rows) if width >= _WIDE or not one.is_extra}
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
     table.add_column("", no_wrap=True)

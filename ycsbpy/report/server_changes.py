@@ -1,4 +1,4 @@
-"""The release report of a sweep: each server against the first one, for each combination of the other variables."""
+"""Compares each server in a sweep with the first one, for each combination of the other variables."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ __all__ = ["ServerChange", "change_table", "change_title", "change_verdicts", "s
 
 
 class ServerChange(NamedTuple):
-    """One figure of two variants that differ only in ``variable``. Without a ``change``, ``verdict`` says why."""
+    """The change of one metric between two variants that differ only in their server, which ``variable`` selects.
+
+    If the variants cannot be compared, ``change`` is ``None`` and ``verdict`` has the reason.
+    """
 
     variable: str
     old: Variant
@@ -40,12 +43,12 @@ class ServerChange(NamedTuple):
 
     @property
     def is_shown(self) -> bool:
-        """Whether the table has this figure. tpmC replaces the rate there, but not in the CSV file."""
+        """Whether the table shows this metric. tpmC replaces the rate there, but not in the CSV file."""
         return self.figure in (throughput_figure([self.old, self.new]), "p95")
 
 
 def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
-    """The changes of the throughput and the p95; empty unless a variable chooses the server."""
+    """Compare each server's throughput and p95 with the first server's; empty unless the server is varied."""
     variable, pairs = server_variable(variants), server_pairs(variants)
     with_tpmc = [pair for pair in pairs if throughput_figure(pair) == "tpmc"]
     changes = []
@@ -77,14 +80,14 @@ def _compare(old: Variant, new: Variant, figure: str, level: float, noise: Share
 
 
 def change_title(changes: Sequence[ServerChange]) -> str:
-    """Name the servers: ``db2 (new) against db1 (old)``."""
+    """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
     variable = changes[0].variable
     new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
     return f"{name_of({variable: new})} (new) against {name_of({variable: changes[0].old.values[variable]})} (old)"
 
 
 def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
-    """A sentence for each figure with several rows, which counts its verdicts."""
+    """Yield a sentence that counts the verdicts, for each metric that has several rows."""
     for title, rows in _by_figure(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
@@ -95,7 +98,7 @@ def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
 
 
 def change_table(changes: Sequence[ServerChange]) -> list[list[str]]:
-    """The titles and the cells of the table. A figure with several rows has a row with only its name above them."""
+    """Return the header and rows of the server comparison. A metric with several rows gets a subheading."""
     names = differing([row.new.values for row in changes])
     names = [name for name in changes[0].new.values if name in names]  # in the user's order
     table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]
@@ -119,7 +122,7 @@ def _cells(row: ServerChange) -> list[str]:
 
 
 def _by_figure(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
-    """The rows of the table, by the title of their figure."""
+    """Group the displayed changes by their metric's title."""
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
     titles = {**TITLES, RATE: "TPS" if measured and all("tps" in figures for figures in measured) else "Throughput"}
     groups: dict[str, list[ServerChange]] = {}

@@ -26,8 +26,10 @@ _OURS = re.compile(rb'"tool":\s*"ycsbpy"')
 
 
 def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
-    """Read reports one by one. A folder stands for the reports in it; other JSON files there are left out. Results in
-    memory are called ``name``. Raises ``UsageError``."""
+    """Read reports one by one from files, folders and in-memory results. Raises ``UsageError``.
+
+    JSON files in a folder that are not reports are skipped. In-memory results are labelled ``name``.
+    """
     items = _as_sequence(sources)
     for number, source in enumerate(items, 1):
         own = f"{name} {number}" if len(items) > 1 else name
@@ -44,13 +46,13 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
 
 
 def folders_in(sources: Sources) -> tuple[str, ...]:
-    """The sources that are folders."""
+    """Return the report sources that are folders."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
 
 
 def _document_of(summary: Summary) -> Document:
-    """A document that has only this phase, and knows nothing of its settings."""
+    """Wrap a phase's summary in a document without settings."""
     return Document(
         command=summary.phase,
         database="",

@@ -28,7 +28,7 @@ _NS_PER_MS, _NS_PER_US = 1_000_000, 1000
 class _Step(NamedTuple):
     value_ns: int
     share: float
-    """The share of values up to this one, from 0 to 1."""
+    """The fraction of latencies at or below ``value_ns``, from 0 to 1."""
     total: int
 
     @property

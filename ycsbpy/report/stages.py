@@ -1,4 +1,4 @@
-"""The table with the figures of each stage of a run. It is empty without stages."""
+"""Formats the table of metrics per stage, for runs whose target rate changes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["stage_lines", "stage_rows"]
 
 
 def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
-    """The titles, and the cells of each stage."""
+    """Return a header and a row of metrics for each stage; empty if the run has no stages."""
     stages = stage_figures(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []
@@ -31,6 +31,6 @@ def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
 
 
 def stage_lines(summary: Summary, *, service: bool = False) -> list[str]:
-    """The table, and an empty line after it."""
+    """Format the table of stages as text, followed by an empty line."""
     rows = stage_rows(summary, service=service)
     return [*table_lines(rows, numbers=range(1, len(rows[0]))), ""] if rows else []

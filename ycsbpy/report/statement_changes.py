@@ -21,13 +21,16 @@ if TYPE_CHECKING:
 __all__ = ["Side", "blocking_command", "largest_change"]
 
 _LEAST_SHARE = 0.1
-"""Of the time of all calls. A smaller difference is not worth a line."""
+"""A statement's change is reported only if it is at least this fraction of the time of all calls."""
 _LONGEST_TEXT = 160
 
 
 class Side(NamedTuple):
-    """The ``calls`` of so many ``operations``. The ``name`` follows a figure, as in ``2 ms before``. ``blocking`` is a
-    command for which all others have waited in the server."""
+    """The summed database calls of one group of runs in a comparison.
+
+    ``name`` labels the group's values, as in ``2 ms before``. ``blocking`` is the command that blocked all others in
+    the server, if any.
+    """
 
     name: str
     calls: CallCounts
@@ -50,18 +53,18 @@ class Side(NamedTuple):
         return grouped(added({name_in_0_6(text): each} for text, each in timed), keep_slow=False)
 
     def times_ns(self) -> dict[str, float]:
-        """The time of each statement in a mean operation."""
+        """Return each statement's mean time per operation."""
         return {text: counts.sum_ns / self.operations for text, counts in self.timed.items()}
 
 
 def blocking_command(run: Summary) -> str:
-    """The command that the server's own clock has shown to be the cause; empty if there is none."""
+    """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
     subject = subject_in(run.diagnosis) if run.diagnosis else None
     return subject.text if subject and subject.server_share else ""
 
 
 def largest_change(sides: Sequence[Side], *, least_factor: float) -> str:
-    """A sentence about the statement whose time differs most, if it does so by this factor; else an empty one."""
+    """Describe the statement whose time differs most between the groups; empty if none differs by ``least_factor``."""
     sides = [side for side in sides if side.operations and side.timed]
     if len(sides) < 2:
         return ""
@@ -84,7 +87,7 @@ def largest_change(sides: Sequence[Side], *, least_factor: float) -> str:
 
 
 def _time_text(side: Side, text: str, both: Sequence[Side]) -> str:
-    """The mean time, and how often an operation sends the statement if that differs too."""
+    """Format a statement's mean time, with its executions per operation if these differ between the groups."""
     counts = side.timed.get(text)
     if counts is None:
         return "not sent"

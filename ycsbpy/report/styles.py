@@ -1,4 +1,4 @@
-"""Formats the figures of a phase in go-ycsb's three styles: lines, a table, or JSON.
+"""Formats the metrics of a phase in go-ycsb's three styles: lines, a table, or JSON.
 
 With ``as_go_ycsb``, the output is identical to go-ycsb's. Then JSON has text instead of numbers, and failed operations
 have go-ycsb's names, such as ``READ_ERROR``.
@@ -37,7 +37,7 @@ _GO_OUTCOMES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outco
 
 
 class Row(NamedTuple):
-    """One row of a table: a series, the seconds in which it was counted, and its figures."""
+    """One row of go-ycsb-style output: a series' name, the duration measured, and its latency statistics."""
 
     name: str
     seconds: float
@@ -56,10 +56,10 @@ def rows(
     ranks: Sequence[float],
     block_sizes: Mapping[str, float] | None = None,
 ) -> list[Row]:
-    """Return the rows of a table, sorted by name.
+    """Return a row of statistics for each series, sorted by name.
 
-    ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and
-    the rate do not. With ``block_sizes``, successful operations count with their records.
+    ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and the
+    rate do not. With ``block_sizes``, successful batches are counted in records.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
@@ -72,7 +72,7 @@ def rows(
 
 
 def count_records(name: str, series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> int:
-    """The count of a series; for the successful blocks of a load, that of their records."""
+    """Return a series' operation count, or its record count for the successful batches of a load."""
     if name == TOTAL and block_sizes:
         return sum(count_records(kind, series, block_sizes) for kind in block_sizes if kind in series)
     return round(series[name].count * block_sizes.get(name, 1))
@@ -84,8 +84,10 @@ def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:
 
 
 def go_ycsb_name(name: str) -> str:
-    """Return go-ycsb's name of a series, for example ``READ_ERROR`` for ``READ-FAILED``. Intended misses are
-    ordinary reads there."""
+    """Return go-ycsb's name of a series, such as ``READ_ERROR`` for ``READ-FAILED``.
+
+    Deliberate reads of absent keys count as ordinary reads.
+    """
     kind, _, outcome = name.partition("-")
     kind = OpKind.READ.name if kind == "READ_ABSENT" else kind
     return kind + _GO_OUTCOMES[Outcome[outcome]] if outcome else kind
@@ -98,7 +100,7 @@ def java_name(name: str) -> str:
 
 
 def columns(ranks: Sequence[float]) -> list[str]:
-    """go-ycsb's column titles."""
+    """Return go-ycsb's column titles."""
     return [
         *("Operation", "Takes(s)", "Count", "OPS", "Avg(us)", "Min(us)", "Max(us)"),
         *(f"{rank:.12g}th(us)" for rank in ranks),
@@ -115,8 +117,7 @@ def cells(row: Row) -> list[str]:
 def styled(
     style: str, figures: Sequence[Row], ranks: Sequence[float], *, as_go_ycsb: bool = False, width: int | None = None
 ) -> list[str]:
-    """Return the figures in one of the styles, as lines. If a table is wider than ``width``, it has one column per
-    series instead of one row."""
+    """Format rows as lines in one of go-ycsb's output styles. A table wider than ``width`` is transposed."""
     if style == "json":
         return [_go_json(figures, ranks) if as_go_ycsb else _json(figures, ranks)]
     if style == "table":
@@ -129,7 +130,7 @@ def styled(
 
 
 def _line(row: Row, ranks: Sequence[float]) -> str:
-    """``READ   - Takes(s): 1.0, Count: 3468, OPS: 3451.2, Avg(us): 575, …, 99.99th(us): 2679``"""
+    """Format a row in go-ycsb's plain style: ``READ   - Takes(s): 1.0, Count: 3468, OPS: 3451.2, …``."""
     name, *values = cells(row)
     pairs = (f"{title}: {value}" for title, value in zip(columns(ranks)[1:], values, strict=True))
     return f"{name:<{_NAME_WIDTH}} - {', '.join(pairs)}"

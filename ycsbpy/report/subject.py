@@ -1,4 +1,4 @@
-"""Says what reports have measured, for the titles of pages: ``Workload A on TiKV, 64 clients``."""
+"""Describes what reports measured, for page titles: ``Workload A on TiKV, 64 clients``."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ _YCSB = {
     "E": ("zipfian", {"scan": "0.95", "insert": "0.05"}),
     "F": ("zipfian", {"read": "0.5", "readmodifywrite": "0.5"}),
 }
-"""A report has the properties of its workload, but not the name of their file."""
+"""The definitions of YCSB's workloads A to F. They identify a report's workload, whose file name is not stored."""
 
 
 class Subject(NamedTuple):
-    """What one report has measured."""
+    """The workload, database and client count of a report, as text for titles."""
 
     work: str
     database: str
@@ -40,13 +40,13 @@ class Subject(NamedTuple):
     def of(cls, document: Document) -> Subject:
         work, database = (printable(text, _LONGEST_NAME) for text in (_work(document), _database(document)))
         clients = document.everything.get("threadcount", "")
-        if document.capacity is not None or not clients.isdecimal():  # a search chooses its own number
+        if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
             return cls(work, database, "")
         return cls(work, database, counted(int(clients), "client"))
 
 
 def subject_text(subjects: Iterable[Subject]) -> str:
-    """What these reports have measured together; empty if there are none."""
+    """Combine the workloads, databases and client counts of several reports into one title; empty without any."""
     found = list(subjects)
     if not found:
         return ""
@@ -62,7 +62,7 @@ def subject_text(subjects: Iterable[Subject]) -> str:
 
 
 def listed(names: Iterable[str], noun: str) -> str:
-    """``a, b and c``, or their number if they are many."""
+    """Join names as ``a, b and c``, or return their count with ``noun`` if there are too many."""
     *first, last = dict.fromkeys(names)
     if len(first) >= _MOST_NAMES:
         return counted(len(first) + 1, noun)

@@ -1,4 +1,4 @@
-"""Converts the summary of a phase to JSON and back. Most fields need nothing here: see ``measure.known_fields``."""
+"""Converts the summary of a phase to JSON and back. ``measure.known_fields`` handles most fields generically."""
 
 from __future__ import annotations
 
@@ -25,12 +25,13 @@ __all__ = ["check_figures", "summary_from_json", "summary_to_json"]
 declare(Recovery, Verdict, Window)
 
 _MOST_SERIES = 2048
-"""The most series of a phase. Each takes half a megabyte of memory, however short its text is."""
+"""The maximum number of series in a stored phase. Each takes half a megabyte of memory, however short its JSON is."""
 _LONGEST_NS = 10 * 366 * 86_400 * NS_PER_SECOND
 
 
 def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]:
-    """Convert a summary. The throughputs, ``stages`` and ``is_limit`` are derived, for readers without ycsbpy."""
+    """Convert a summary to JSON data, adding the derived throughputs, ``stages`` and ``is_limit`` for external
+    tools."""
     load = summary.client_load
     return plain_fields(
         summary,
@@ -48,7 +49,7 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
 
 
 def summary_from_json(data: Mapping[str, Any]) -> Summary:
-    """The reverse of ``summary_to_json``. Raises ``InvalidFieldError``."""
+    """Parse the output of ``summary_to_json``. Raises ``InvalidFieldError``."""
     data = checked(dict, data)
     summary = made_of(
         Summary,
@@ -64,8 +65,10 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
 
 
 def _with_mistakes_marked(summary: Summary) -> Summary:
-    """Before 0.7.0, errors had no ``is_mistake``. A mistake is then known by the problem that quotes it, or as an
-    exception in an operation of a scenario."""
+    """Infer ``is_mistake`` for the errors in a report from before 0.7.0.
+
+    An error is a script error if a problem with that cause quotes it, or if a scenario's operation raised it.
+    """
     quotes = [problem.text for problem in mistakes_among(summary.problems)]
     errors = []
     for error in summary.errors:
@@ -76,7 +79,7 @@ def _with_mistakes_marked(summary: Summary) -> Summary:
 
 
 def check_figures(summary: Summary) -> None:
-    """Raise ``InvalidFieldError`` for what no run can have measured."""
+    """Raise ``InvalidFieldError`` if a summary has impossible values, such as a negative count."""
     possible = {
         "phase": summary.phase in ("load", "warmup", "run"),
         "started_wall_ns": 0 <= summary.started_wall_ns < 2**63,

@@ -50,19 +50,22 @@ __all__ = ["SweepResult", "flows_of", "overall_table", "with_names_of_servers"]
 
 _NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _MISREAD_BY_SPREADSHEETS = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
-"""Texts that a spreadsheet takes for a formula, a date or another number."""
+"""Matches text that a spreadsheet would misread as a formula, a date or a different number."""
 _URL = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
 _EARLIER_RUNS = 10
-"""The last run of a trend is compared with this many before it."""
+"""The number of earlier runs with which the latest run of a trend is compared."""
 
 
 @dataclass(frozen=True, repr=False)
 class SweepResult:
-    """The ``variants`` with their runs and figures. Print it for a table. Read ``problems`` before the figures."""
+    """The result of a sweep: its ``variants`` with their runs and metrics.
+
+    Print it for a table. Check ``problems`` before you use the metrics.
+    """
 
     variants: tuple[Variant, ...]
     is_sweep: bool = True
-    """False for reports that were collected, perhaps over months."""
+    """Whether the runs come from one sweep, rather than from separate reports that may span months."""
 
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> SweepResult:
@@ -75,22 +78,22 @@ class SweepResult:
 
     @property
     def points(self) -> list[Point]:
-        """All runs."""
+        """The runs of all variants."""
         return [point for variant in self.variants for point in variant.points]
 
     @property
     def best(self) -> list[Variant]:
-        """The best variant of each test and data size, if the runs prove that it is."""
+        """The best variant for each test and data size, where its lead is statistically significant."""
         return [each.best for each in self._decisions if each.best is not None]
 
     @property
     def is_trend(self) -> bool:
-        """Whether these are collected runs of one configuration."""
+        """Whether the result tracks one configuration over time, from separate reports."""
         return not self.is_sweep and not self.variants[0].values
 
     @cached_property
     def problems(self) -> tuple[Problem, ...]:
-        """Runs that are missing or failed, and what limits the figures; the worst first."""
+        """The missing or failed runs and the warnings about the metrics, the worst first."""
         return worst_first(self._problems())
 
     @property
@@ -104,12 +107,12 @@ class SweepResult:
         if self.is_trend:
             return list(self._trend())
         counts = list(change_verdicts(self._changes))
-        is_in_table = bool(counts) and len(self._decisions) > 1  # that a test has no winner
+        is_in_table = bool(counts) and len(self._decisions) > 1  # the table already shows tests without a winner
         return [*counts, *(each.text for each in self._decisions if each.best or not is_in_table)]
 
     @cached_property
     def notes(self) -> list[str]:
-        """What the verdicts and the intervals rest on."""
+        """Remarks on the assumptions and limits of the verdicts and intervals."""
         notes = list(dict.fromkeys(note for each in self._decisions for note in each.notes))
         if len(by_test([row for row in self.rows if row.figures])) == 1 and not without_effect(self.rows):
             notes += filter(None, [largest_change([_side(row) for row in self.rows], least_factor=1.5)])
@@ -139,7 +142,7 @@ class SweepResult:
         return list(decisions(self.variants))
 
     def table(self) -> list[list[str]]:
-        """The titles and the cells of the table."""
+        """Return the result table as rows of text, starting with the header."""
         measured = [point for point in self.points if point.figures]
         rate = "capacity" if measured and all(point.capacity for point in measured) else "ops/s"
         names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
@@ -150,8 +153,10 @@ class SweepResult:
         return notebook.frame(self._records(runs=runs), None)
 
     def to_csv(self) -> str:
-        """Return a row for each variant, or for each run of a trend. An apostrophe keeps a spreadsheet from evaluating
-        a text."""
+        """Return CSV text with a row for each variant, or for each run of a trend.
+
+        Text that a spreadsheet would evaluate is prefixed with an apostrophe.
+        """
         records, file = self._records(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
         rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
@@ -204,7 +209,7 @@ class SweepResult:
         yield from self._unfair_differences()
 
     def _unfair_differences(self) -> Iterator[Problem]:
-        """What makes the comparison of the runs unfair."""
+        """Yield a warning for each difference that makes comparing the runs unfair."""
         for text in self._model_changes():
             yield make_problem(Kind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(without_effect(self.rows).values()):
@@ -236,7 +241,7 @@ class SweepResult:
             yield make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
     def _different_paths(self) -> Iterator[Problem]:
-        """A warning for each test whose variants ran both in the native engine and in Python."""
+        """Yield a warning for each test whose variants ran partly in the native engine and partly in Python."""
         for rivals in by_test([row for row in self.rows if row.figures]):
             if paths := different_paths((row.name, facts_of(point).path) for row in rivals for point in row.points):
                 yield make_problem(Kind.DIFFERENT_PATHS, paths)
@@ -277,7 +282,7 @@ class SweepResult:
             records.append(record | _figures(row))
         changes = [] if runs else [each for each in self._changes if each.figure != "tpmc"]
         reasons, model_changes = without_effect(self.variants), self._model_changes()
-        empty = dict.fromkeys(name for record in records for name in record)  # released columns keep their places
+        empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for place, row in enumerate(rows):
             added = _figure_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
             if reasons or model_changes:
@@ -287,7 +292,7 @@ class SweepResult:
 
 
 def overall_table(result: SweepResult, figures: Sequence[str] = OVERALL) -> list[list[str]]:
-    """The titles and the cells of a table with TPS, QPS, tpmC, the mean and p95; empty if nothing was measured."""
+    """Return the header and rows of a table with TPS, QPS, tpmC, mean and p95; empty if nothing was measured."""
     names = [name for name in figures if any(name in row.figures for row in result.rows)]
     title, *labels = (cells[0] for cells in result.table())
     table = [[title, *(TITLES.get(name, name) for name in names)]]
@@ -298,8 +303,10 @@ def overall_table(result: SweepResult, figures: Sequence[str] = OVERALL) -> list
 
 
 def with_names_of_servers(result: SweepResult) -> SweepResult:
-    """The result for readers, with names such as ``MariaDB 10.11`` in place of drivers and URLs. If two servers have
-    the same name or one has not answered, they are named by the parts of their URLs that differ."""
+    """Return a copy for display, with server names such as ``MariaDB 10.11`` instead of drivers and URLs.
+
+    If two servers have the same name, or one never responded, the differing parts of their URLs are used.
+    """
     pairs = {
         (variant.values.get("database", ""), point.subject.database)
         for variant in result.variants
@@ -321,7 +328,7 @@ def with_names_of_servers(result: SweepResult) -> SweepResult:
 
 
 def _short_names(urls: Collection[str]) -> dict[str, str]:
-    """The first part of the URLs that tells all of them apart; empty if none does."""
+    """Map each URL to the first component (host, address, path) that is unique among them; empty if none is."""
     matches = [match for url in urls if (match := _URL.match(url))]
     for part in ("host", "address", "path", "place"):
         if len({match[part] for match in matches} - {""}) == len(urls):
@@ -330,7 +337,7 @@ def _short_names(urls: Collection[str]) -> dict[str, str]:
 
 
 def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
-    """The name of each row that ran a scenario, with its hit ratio and its megabytes a second."""
+    """Return the name of each variant that ran a scenario, with its hit ratio and data rates as text."""
     return [(row.name, text) for row in rows if (text := flow_text(*_calls(row)))]
 
 
@@ -349,7 +356,7 @@ def _side(row: Variant) -> Side:
 
 
 def _calls(row: Variant) -> tuple[CallCounts, float]:
-    """The calls of a scenario in all runs that have figures, and the seconds of these runs."""
+    """Return the summed call statistics and total duration of a variant's measured runs."""
     runs = [facts_of(point) for point in row.points if point.figures]
     return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.seconds for run in runs)
 

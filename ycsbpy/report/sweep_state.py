@@ -1,4 +1,4 @@
-"""The file in the folder of a sweep that says what the sweep consists of, and which tables it has made."""
+"""Reads and writes ``sweep.json``, which records a sweep's planned runs and the tables that it created."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _FORMAT = Format("sweep")
 
 @dataclass(frozen=True, slots=True)
 class PlannedVariant:
-    """The varied values, and the report of each repetition."""
+    """A variant in a sweep's state file: its varied values, and the report file of each repetition."""
 
     values: dict[str, str]
     files: tuple[str, ...]
@@ -41,9 +41,10 @@ class OwnTable:
 
 @dataclass(slots=True)
 class SweepState:
-    """What a sweep has planned and done, so that the same command can continue it.
+    """The saved plan and progress of a sweep, from which the same command resumes it.
 
-    ``checksums`` are those of the settings of each report, and ``failures`` say why a report is missing."""
+    ``checksums`` has the checksum of each report's settings, and ``failures`` the reason for each missing report.
+    """
 
     identity: int
     variants: tuple[PlannedVariant, ...] = ()
@@ -72,6 +73,8 @@ class SweepState:
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: OwnTable) -> str:
-        """The name of one of the sweep's tables. It is made of numbers, so that a changed file cannot make a sweep drop
-        a user's table."""
+        """Return the name of one of the sweep's tables.
+
+        The name is built from numbers only, so that an edited state file cannot make a sweep drop a user's table.
+        """
         return f"sweep_{self.identity:08x}_{table.number}"

@@ -1,4 +1,4 @@
-"""Says on which stores the Regions of our tables in TiDB are, or how to find that out."""
+"""Describes how the Regions of the benchmark's TiDB tables are distributed over the TiKV stores."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def regions_of(summary: Summary) -> Sequence[RegionCounts]:
 
 
 def store_lines(summary: Summary) -> list[tuple[str, str]]:
-    """One line if TiDB keeps its records in TiKV, as a pair of a title and a sentence."""
+    """Return a (title, sentence) pair on the Regions per store, if TiDB keeps its data in TiKV."""
     diagnosis, counts = summary.diagnosis, regions_of(summary)
     if diagnosis is None or diagnosis.setup is None or diagnosis.setup.settings.get(TIDB_STORE) != "tikv":
         return []

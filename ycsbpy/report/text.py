@@ -35,8 +35,11 @@ def properties_lines(properties: Mapping[str, str]) -> list[str]:
 
 
 def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: OutputSettings = _PLAIN) -> list[str]:
-    """Return the figures of each series. As in go-ycsb, plain lines have the figures since the start. Tables and JSON
-    have those of the interval. ``show`` selects the latencies of a run with a target."""
+    """Format the metrics of each series at the end of a reporting interval.
+
+    As in go-ycsb, plain lines are cumulative. Tables and JSON cover only the interval. ``show`` selects the latencies
+    of a run with a target.
+    """
     if settings.style == "plain" or settings.as_go_ycsb:
         series, seconds = with_inner(interval.total, interval.total_inner), interval.end_ns / NS_PER_SECOND
         block_sizes = mean_blocks(interval.records_by_kind, interval.total)
@@ -47,13 +50,13 @@ def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: O
 
 
 def headlines(summary: Summary) -> list[str]:
-    """Say how long the phase took: a line of asterisks and a sentence, as in go-ycsb, where loads are runs too."""
+    """Return go-ycsb's closing banner, ``Run finished, takes …``. As in go-ycsb, a load is also called a run."""
     word = "Warm-up" if summary.phase == "warmup" else "Run"
     return [RULE, f"{word} finished, takes {go_duration(summary.elapsed_ns)}"]
 
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _PLAIN) -> list[str]:
-    """Return the table of a phase in the style of ``settings``."""
+    """Format a phase's final metrics in the go-ycsb style that ``settings`` selects."""
     return _table(with_inner(summary.series, summary.inner), summary.seconds, show, settings, summary.block_sizes)
 
 

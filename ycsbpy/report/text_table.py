@@ -16,12 +16,12 @@ _WIDTH = 80
 
 
 def wrapped(text: str) -> list[str]:
-    """A sentence in lines, without control characters."""
+    """Wrap text to 80 columns, without control characters."""
     return textwrap.wrap(printable(text, 2000), _WIDTH, subsequent_indent="  ", break_on_hyphens=False)
 
 
 def pair_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
-    """Titles with their texts beside them. A title that the pair before has too is left out."""
+    """Format (title, text) pairs in two columns. A repeated title is left blank."""
     margin, lines, before = 3 + max((len(title) for title, _ in pairs), default=0), [], ""
     for title, text in pairs:
         first = f"{title if title != before else '':{margin}}"
@@ -33,8 +33,11 @@ def pair_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
 
 
 def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list[str]:
-    """A table with right-aligned ``numbers``. If it is too wide, its columns move closer together, or else a long first
-    cell gets a line of its own. A row with only a first cell is a subheading."""
+    """Format a table for 80 columns, right-aligning the columns in ``numbers``.
+
+    If the table is too wide, its columns move closer together, or else a long first cell gets its own line. A row with
+    only a first cell is a subheading.
+    """
     rows = [[printable(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     gap = " " if (_WIDTH - sum(widths)) // len(widths) == 1 else "  "

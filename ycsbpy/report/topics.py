@@ -1,4 +1,4 @@
-"""The topics of those details that a page shows in a place of their own. A topic's value is its title."""
+"""The titles of the result details that HTML reports treat specially, for example by giving them a section."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""What a run that has not ended keeps on disk, and the report that is made of it after ``kill -9``.
+"""Journals a running job's results on disk, and recovers a report from the journal after ``kill -9``.
 
-It is a folder ``run.json.unfinished-…`` beside the report. Without a report, or if that disk is full, it is in the
-user's state folder. Its file ``document`` is the report so far without windows, and is replaced as a whole. ``windows``
-has a line for each window, and only grows. The running process locks it.
+A journal is a folder ``run.json.unfinished-…`` beside the report. Without a report, or if that disk is full, it is in
+the user's state folder. Its file ``document`` has the report so far without windows, and is replaced atomically. Its
+append-only file ``windows`` has a line for each window, and is locked by the running process.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _MARK = ".unfinished-"
 
 
 class Unfinished:
-    """The folder of one run. Its name begins with ``place``. Raises ``OSError``."""
+    """The folder that journals one run's partial results. Its path begins with ``place``. Raises ``OSError``."""
 
     def __init__(self, place: Path) -> None:
         place.parent.mkdir(0o700, parents=True, exist_ok=True)
@@ -52,8 +52,10 @@ class Unfinished:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
     def save(self, document: Document, windows: Sequence[Window]) -> None:
-        """Store the document so far, and the windows that are new. Raises ``OSError`` or ``RunError``; do not call it
-        again then."""
+        """Save the partial report, and append the new windows.
+
+        Raises ``OSError`` or ``RunError``, after which this method must not be called again.
+        """
         with (self._folder / "windows").open("a", encoding="utf-8") as file:
             file.writelines(f"{text}\n" for text in json_texts(windows))
             file.flush()
@@ -62,23 +64,23 @@ class Unfinished:
         self._saved_bytes = os.fstat(self._fd).st_size
 
     def copy_windows(self, earlier: Unfinished) -> None:
-        """Begin with the windows of a folder that can no longer be written, or was deleted."""
+        """Copy the saved windows from an earlier journal that became unwritable or was deleted."""
         with (self._folder / "windows").open("ab") as file:
             for offset in range(0, earlier._saved_bytes, MIB):
                 file.write(os.pread(earlier._fd, min(MIB, earlier._saved_bytes - offset), offset))
 
     def save_document(self, document: Document) -> None:
-        """Replace the document. A complete result includes its windows. Raises ``RunError``."""
+        """Replace the journal's report. A final report includes its windows. Raises ``RunError``."""
         write_document(document, str(self._folder / "document"))
 
     def remove(self) -> None:
-        """Remove the folder."""
+        """Unlock and delete the journal's folder."""
         self._unlock()
         shutil.rmtree(self._folder, ignore_errors=True)
 
 
 def places_for(report: str) -> list[Path]:
-    """How the folders for a report begin, the best first. ``report`` is empty if the run writes none."""
+    """Return the possible path prefixes of a report's journal, the preferred one first. ``report`` may be empty."""
     spare = state_folder() / "unfinished"
     if not report:
         return [spare / f"run{_MARK}"]
@@ -87,10 +89,10 @@ def places_for(report: str) -> list[Path]:
 
 
 def recovered(name: str, say: Callable[[str], None]) -> str:
-    """Return the document that ``ycsbpy report`` reads for a name.
+    """Recover a killed run's report if there is one, and return the path that ``ycsbpy report`` should read.
 
-    If a run that should have written this file was killed, its results are saved as a new document first. The name can
-    also be the folder of such a run, or be empty for the last one without a report. Raises ``YcsbpyError``.
+    ``name`` is the report that the run should have written, or its journal folder, or empty for the last run without a
+    report. Raises ``YcsbpyError``.
     """
     path = Path(name)
     if _MARK in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
@@ -146,7 +148,7 @@ def _is_running(folder: Path) -> bool:
 
 
 def _free_name(path: Path) -> Path:
-    """A name for the document with which neither it nor its page replaces a file."""
+    """Return a name for a recovered report, such that neither its JSON nor its HTML file exists yet."""
     endings = chain(["", ".recovered"], (f".recovered{number}" for number in count(2)))
     names = (path.with_name(f"{path.stem}{ending}.json") for ending in endings)
     return next(name for name in names if not name.exists() and not name.with_suffix(".html").exists())

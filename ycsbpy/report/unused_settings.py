@@ -19,7 +19,7 @@ _WARNING_OF_0_6 = "the scenario does not use "
 
 
 def unused_settings(document: Document) -> dict[str, str]:
-    """The name of each setting without effect, with the reason."""
+    """Return the settings that had no effect on a run, each with the reason."""
     unused: dict[str, str] = {}
     for patterns, reason in _unmet_conditions(document):
         for pattern in patterns.split():
@@ -33,8 +33,10 @@ def unused_settings(document: Document) -> dict[str, str]:
 
 
 def _unmet_conditions(document: Document) -> Iterator[tuple[str, str]]:
-    """Name patterns of the properties that do not apply to this run, each with the reason. These properties cause no
-    warning, because workload files often set them just in case."""
+    """Yield name patterns of the properties that do not apply to this run, each with the reason.
+
+    These properties cause no warning, because workload files often set them just in case.
+    """
     value = document.everything.get
     if document.database == "tikv" and value("tikv.type") == "raw":
         yield "tikv.async_commit tikv.one_pc tikv.pessimistic txn.*", "it needs tikv.type=txn"

@@ -1,4 +1,4 @@
-"""Many runs as one result: the runs of each variant, and its figures."""
+"""Groups runs into variants, and combines the metrics of each variant's runs."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ __all__ = [
 
 WORKLOAD = "workload"
 SERVER = "server"
-"""On a page, this variable replaces ``database``, and has values such as ``MariaDB 10.11``."""
+"""The variable that replaces ``database`` in displayed results, with values such as ``MariaDB 10.11``."""
 _RANKS = (50.0, 99.0, 99.9)
 LEVEL = 0.05
 _LIMITS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
@@ -53,8 +53,11 @@ _LIMITS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
 
 @dataclass(frozen=True, slots=True)
 class Point:
-    """What is kept of one report, so that hundreds fit into memory. ``figures`` has ``rate``, ``p99``, ``READ.p99`` and
-    so on. A run with a ``failure`` has none, unless it only missed an objective."""
+    """A compact summary of one run's report, so that hundreds of runs fit into memory.
+
+    ``figures`` has the metrics: ``rate``, ``p99``, ``READ.p99`` and so on. It is empty for a run with a ``failure``,
+    unless the run only missed an SLO.
+    """
 
     file: str
     failure: Problem | None = None
@@ -65,7 +68,7 @@ class Point:
     errors: int = 0
     target: float | None = None
     limit: str = ""
-    """What limited the run, in a few words. ``why`` has the evidence."""
+    """The run's bottleneck in a few words. ``why`` has the evidence."""
     why: str = ""
     warnings: tuple[Problem, ...] = ()
     capacity: Capacity | None = None
@@ -73,14 +76,14 @@ class Point:
     is_private: bool = False
     subject: Subject | None = field(default=None, repr=False)
     _made_by: tuple[str, ...] = field(default=(), repr=False)
-    """The version of ycsbpy, and the properties that it knew: builds between two releases differ only in these."""
+    """The version of ycsbpy and its property names, which also distinguish builds between two releases."""
     _facts: RunFacts = field(default_factory=RunFacts, repr=False)
     limit_rule: str = field(default="", repr=False)
-    """The rule of the diagnosis that has found the ``limit``, if one has."""
+    """The diagnosis rule that found the bottleneck, if any."""
 
     @classmethod
     def of(cls, named: NamedDocument) -> Point:
-        """Take the figures of a report."""
+        """Summarise a report."""
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
         if failure is None and not named.has_figures:
@@ -123,7 +126,7 @@ class Point:
 
 
 def facts_of(point: Point) -> RunFacts:
-    """The part of a point that is not published."""
+    """Return a run's internal details, which are not part of the public API."""
     return point._facts  # noqa: SLF001
 
 
@@ -133,7 +136,7 @@ def _version_of(document: Document) -> tuple[str, ...]:
 
 
 def _limit(named: NamedDocument) -> tuple[str, str]:
-    """What limited a run, in a few words, and the rule of the diagnosis if that has found it."""
+    """Return a run's bottleneck in a few words, and the diagnosis rule that found it, if any."""
     run, capacity = named.run, named.document.capacity
     if capacity is not None and capacity.limit in _LIMITS:
         return _LIMITS[capacity.limit], ""
@@ -151,7 +154,7 @@ def _limit(named: NamedDocument) -> tuple[str, str]:
 
 @dataclass(frozen=True)
 class Variant:
-    """The runs with the same ``values``. ``missing`` further ones are planned."""
+    """The runs (``points``) of one combination of varied ``values``. ``missing`` counts the runs still to do."""
 
     values: Mapping[str, str]
     points: tuple[Point, ...]
@@ -167,24 +170,24 @@ class Variant:
 
     @property
     def limit(self) -> str:
-        """What limited most of its runs."""
+        """The most frequent bottleneck among the variant's runs."""
         counts = Counter(each.limit for each in self.points if each.limit)
         return max(counts, key=lambda limit: counts[limit], default="")
 
     @property
     def limit_rule(self) -> str:
-        """The rule of the diagnosis that has found the ``limit``, if one has."""
+        """The diagnosis rule that found the variant's bottleneck, if any."""
         return next((each.limit_rule for each in self.points if each.limit == self.limit), "")
 
     @cached_property
     def figures(self) -> dict[str, Range]:
-        """The figures of its points together, with their 95 % intervals. Latencies are in nanoseconds."""
+        """The metrics combined over the variant's runs, with 95 % intervals. Latencies are in nanoseconds."""
         names = dict.fromkeys(name for point in self.points for name in point.figures)
         partial = {name for name in TITLES if len(self.estimates(name)) < len(self.estimates(RATE))}  # old reports
         return {name: typical(self.estimates(name), LEVEL) for name in names if name not in partial}
 
     def estimates(self, name: str) -> list[Estimate]:
-        """One figure of each run that has it."""
+        """Return the named metric of each run that has it."""
         return [point.figures[name] for point in self.points if name in point.figures]
 
 
@@ -194,19 +197,21 @@ def figure_text(name: str, value: float) -> str:
 
 
 def has_changed_statements(variants: Sequence[Variant]) -> bool:
-    """Whether their runs are of releases between which the statements of a shipped model have changed."""
+    """Whether the variants' runs span releases between which a built-in scenario's statements changed."""
     return bool(changed_statements([point.settings for variant in variants for point in variant.points]))
 
 
 def name_of(values: Mapping[str, str]) -> str:
-    """The name of the variant with these values: ``workload=a threadcount=8``."""
+    """Return the name of the variant with these values: ``workload=a threadcount=8``."""
     words = (value if name in ("label", SERVER) else f"{name}={value}" for name, value in values.items())
     return " ".join(words) or "all runs"
 
 
 def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:
-    """Find the variants among reports. Labels make variants if each has several runs; otherwise they may just name the
-    build of each night."""
+    """Group separate runs into variants by the settings in which they differ.
+
+    Labels define variants only if each label has several runs; otherwise they may just name nightly builds.
+    """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing([point.settings for point in points])
     if min(Counter(point.label for point in points).values()) > 1:
@@ -221,7 +226,7 @@ def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:
 
     count = len(groups(names))
     has_labels = all(point.label for point in points) and len(groups(["label"])) == len(groups([*names, "label"]))
-    # Keep only the names that tell the variants apart. The command and the workload are the last to go.
+    # Keep only the settings that distinguish the variants, preferring the command and the workload.
     for name in sorted(names, key=lambda name: name in ("command", WORKLOAD)):
         if len(groups(fewer := [other for other in names if other != name])) == count:
             names = fewer

@@ -1,4 +1,4 @@
-"""The diagnosis of a phase in a few lines."""
+"""Formats a phase's diagnosis as the few lines that results show under "Why"."""
 
 from __future__ import annotations
 
@@ -73,7 +73,10 @@ _MOST_PLACES = 3
 
 
 class Lead(NamedTuple):
-    """Where the time went. A ``statement`` stands on a line of its own, between the other two texts."""
+    """The opening text of a diagnosis, on where the time went.
+
+    ``statement`` is shown on its own line, between ``before`` and ``after``.
+    """
 
     before: str
     statement: str = ""
@@ -81,7 +84,7 @@ class Lead(NamedTuple):
 
 
 def why_lines(summary: Summary) -> list[tuple[str, str]]:
-    """Pairs of a title and a text: where the time went, each finding, and what could not be measured."""
+    """Return (title, text) pairs for the latency breakdown, each bottleneck, and what could not be measured."""
     diagnosis = summary.diagnosis
     if diagnosis is None:
         return []
@@ -92,7 +95,10 @@ def why_lines(summary: Summary) -> list[tuple[str, str]]:
 
 
 def shown_gap(summary: Summary) -> str:
-    """What could not be measured, if it could explain the time: half of that is not divided, and no cause was found."""
+    """Describe what the diagnosis could not measure, if that matters; otherwise empty.
+
+    It matters if no cause was found and at least half of the latency is unattributed.
+    """
     diagnosis = summary.diagnosis
     if diagnosis is None or any(each.rule not in _WITHOUT_CAUSE for each in diagnosis.findings):
         return ""
@@ -108,12 +114,12 @@ def _lead(summary: Summary) -> list[str]:
 
 
 def is_too_short(summary: Summary) -> bool:
-    """Whether the phase was too short to show what limited it. While it starts, the client always looks busy."""
+    """Whether the phase was too short to show a bottleneck. During start-up, the client always looks busy."""
     return summary.seconds < SHORTEST_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
 
 
 def shown_findings(summary: Summary) -> list[Finding]:
-    """The findings, without those that a headline has told: events, and the advice of more clients for a target."""
+    """Return the findings that are not already reported as problems, such as a restart or too few clients."""
     told = {rule for rule, kind in EVENT_KINDS.items() if has_problem(summary.problems, kind)}
     if has_problem(summary.problems, Kind.TARGET_MISSED):
         told.add(FEW_CLIENTS)
@@ -121,26 +127,29 @@ def shown_findings(summary: Summary) -> list[Finding]:
 
 
 def shown_breakdowns(summary: Summary) -> list[Breakdown]:
-    """The kinds of operations that missed an objective, or else the one that is explained, or the one that took the
-    most time; none if the phase was too short."""
+    """Select the latency breakdowns to show; none if the phase was too short.
+
+    Operations that missed an SLO come first. Otherwise this is the operation that the diagnosis explains, or the one
+    with the most total time.
+    """
     diagnosis = summary.diagnosis
     if diagnosis is None or diagnosis.is_short or not diagnosis.breakdowns:
         return []
     shown = list(diagnosis.missed)
-    if not shown or any(each.of("calls") > each.mean_ns / 2 for each in shown):  # only all calls together are divided
+    if not shown or any(each.of("calls") > each.mean_ns / 2 for each in shown):  # calls are broken down only in total
         explained = [each for each in diagnosis.breakdowns if each.operation == explained_operation(diagnosis)]
         shown.append(max(explained or diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns))
     return shown
 
 
 def where_time_went(summary: Summary) -> Lead:
-    """Say where the time of the ``shown_breakdowns`` went, or that the phase was too short for that."""
+    """Describe where the main operations spent their time, or state that the phase was too short for that."""
     diagnosis, shown = summary.diagnosis, shown_breakdowns(summary)
     if diagnosis is not None and diagnosis.is_short and summary.accounting.ok:
         return Lead(_too_short(summary))
     if diagnosis is None or not shown:
         return Lead("")
-    # A search for the capacity explains the step that was too much.
+    # A capacity search diagnoses the step that overloaded the database.
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
     times, endings = ". ".join(_sentence(each, rate) for each in shown), [diagnosis.ruled_out]
     is_own_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
@@ -184,20 +193,20 @@ def _name_of(subject: Subject, *, is_one_word: bool) -> str:
 
 
 def _sentence(time: Breakdown, rate: str) -> str:
-    """The mean time and its largest parts."""
+    """Describe an operation's mean latency and its largest parts in one sentence."""
     name = "An operation" if time.operation == TOTAL else time.operation
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
     if _of(time, _NOT_DIVIDED) >= (1 - _LEAST_SHOWN_SHARE / 2) * time.mean_ns and not time.of("unexplained"):
         return text
     places = sorted(_PLACES, key=lambda place: -_of(time, _PLACES[place]))[:_MOST_SHOWN_PLACES]
     shown = [place for place in places if _of(time, _PLACES[place]) >= _LEAST_SHOWN_SHARE * time.mean_ns]
-    if time.of("client") > time.service_ns:  # the clients are not free because of the next part
+    if time.of("client") > time.service_ns:  # the second-largest part explains why no client is free
         shown = places[:2]
     return f"{text}: " + ", ".join(_in_place(time, place) for place in shown or places[:1])
 
 
 def _in_place(time: Breakdown, place: str) -> str:
-    """``27 ms waiting in the server for locks``"""
+    """Format one group of latency parts, as in ``27 ms waiting in the server for locks``."""
     ns, largest = _of(time, _PLACES[place]), max(_PLACES[place], key=time.of)
     text = f"{duration(ns)} {'unexplained' if largest == 'rest' and time.of('network') else place}"
     if largest not in _AWAITED or time.of(largest) < ns / 2:

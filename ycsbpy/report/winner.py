@@ -1,4 +1,4 @@
-"""Decides which variant is the best, if the runs prove that, and says what the answer rests on."""
+"""Picks the best variant of a sweep if its lead is statistically significant, and explains the verdict."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _AMOUNT = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
 
 
 class Decision(NamedTuple):
-    """The best variant, or ``None`` if none is proven to be, with a sentence and notes on it."""
+    """The best variant of one test, or ``None`` if no lead is proven, with an explanation."""
 
     best: Variant | None
     text: str
@@ -39,8 +39,7 @@ class Decision(NamedTuple):
 
 
 def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
-    """Decide which variant is the best. Each test and each size of data has a decision of its own. A variant with a
-    failed run is not the best."""
+    """Pick the best variant for each test and data size. Variants with a failed run are excluded."""
     measured = [variant for variant in variants if variant.points and not variant.failures]
     contests = by_test(measured)
     if len(contests) == len(measured) > 1:
@@ -59,13 +58,13 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
 
 
 def deciding_figure(variants: Sequence[Variant]) -> str:
-    """The figure by which variants are judged: the rate, or the p99 if all have the same target rate."""
+    """Return the metric that ranks the variants: the rate, or the p99 if all have the same target rate."""
     targets = {point.target for variant in variants for point in variant.points if point.figures}
     return "p99" if len(targets) == 1 and None not in targets else RATE
 
 
 def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
-    """The variants with a run that the client has limited."""
+    """Return the variants with a run in which the client was the bottleneck."""
     return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
 
 
@@ -113,12 +112,12 @@ def _title(figure: str) -> str:
 
 
 def _syncs(variant: Variant) -> set[bool | None]:
-    """Whether the writes of its runs waited for a sync."""
+    """Return the distinct values of ``Setup.syncs`` (whether writes wait for a disk sync) in a variant's runs."""
     return {facts.server.syncs for facts in map(facts_of, variant.points) if facts.server and facts.has_writes}
 
 
 def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
-    """A sentence for each value of the best variant beyond which nothing was tried."""
+    """Yield a note for each of the best variant's values that is the largest or smallest one tested."""
     for name, value in best.values.items():
         sizes = _sizes({each.values[name] for each in rivals})
         if name == "label" or len(set(sizes.values())) < 2:
@@ -130,7 +129,7 @@ def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str
 
 
 def _sizes(values: set[str]) -> dict[str, float]:
-    """Values such as ``8``, ``512MB`` or ``30s`` as numbers; empty unless all are amounts of one unit."""
+    """Parse values such as ``8``, ``512MB`` or ``30s`` as numbers; empty unless all have the same unit."""
     sizes, units = {}, set()
     for value in values:
         if not (found := _AMOUNT.fullmatch(value)):

@@ -1,4 +1,4 @@
-"""Says when a server acknowledges a write, and in what the servers of several runs differ."""
+"""Describes a server's write durability, and how the servers of several runs differ."""
 
 from __future__ import annotations
 
@@ -39,8 +39,10 @@ def has_writes(summary: Summary) -> bool:
 
 
 def write_text(setup: Setup | None) -> str:
-    """Say when a write is acknowledged, and which settings cause that: ``acknowledged after a sync, on 2 of 3 replicas
-    (w=majority)``. Empty if nothing is known."""
+    """Describe when a write is acknowledged, with the settings responsible; empty if unknown.
+
+    For example: ``acknowledged after a sync, on 2 of 3 replicas (w=majority)``.
+    """
     if setup is None or (setup.syncs is None and not setup.copies):
         return ""
     text = f"acknowledged {short_text(setup)}"
@@ -48,7 +50,7 @@ def write_text(setup: Setup | None) -> str:
 
 
 def short_text(setup: Setup) -> str:
-    """Say only when a write is acknowledged: ``after a sync, on 2 of 3 replicas``."""
+    """Describe when a write is acknowledged, without the settings: ``after a sync, on 2 of 3 replicas``."""
     when = "before or after a sync" if setup.syncs is None else _WHEN[setup.syncs]
     if _only_leader_syncs(setup):
         when = "after a sync of only the leader"
@@ -64,7 +66,7 @@ def _only_leader_syncs(setup: Setup) -> bool:
 
 
 def layout_text(setup: Setup | None) -> str:
-    """Say how the table is laid out: ``sharded by a hashed _id``. Empty for a table as ycsbpy creates it."""
+    """Describe the table's layout: ``sharded by a hashed _id``. Empty for a table as ycsbpy creates it."""
     return safe_text(setup.layout or "") if setup else ""
 
 
@@ -73,7 +75,7 @@ def settings_text(settings: Mapping[str, str]) -> str:
 
 
 def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
-    """A sentence about the runs with these names; empty unless it is known that their writes cost different things."""
+    """Return a warning if the named runs are known to differ in write durability; otherwise empty."""
     names: dict[str, list[str]] = {}
     known, unknown = [], []
     for name, setup in runs:
@@ -93,12 +95,12 @@ def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
 
 
 def _quoted_layout(layout: str) -> str:
-    """A layout as an item of a list. It is quoted, because it has commas of its own."""
+    """Quote a table layout for use in a list, because it can contain commas."""
     return f'"{layout}"' if layout else "none named"
 
 
 def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
-    """Each setting that has several values, with these. One that only some servers have is no difference."""
+    """Return the settings that differ between servers, with their values. An absent setting is no difference."""
     values: dict[str, dict[str, None]] = {}
     for setup in filter(None, setups):
         for name, value in {**setup.write_settings, **setup.settings}.items():

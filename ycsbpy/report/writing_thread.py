@@ -1,4 +1,4 @@
-"""Writes to a file on a thread, so that nobody else waits for a slow disk or for a reader that does not read."""
+"""Writes to a file in a background thread, so that callers never wait for a slow disk or a blocked pipe."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _SIGNAL_LOOK_S = 0.2
 
 
 class WritingThread:
-    """Writes texts to a file without a buffer as soon as the iterable returns them.
+    """Writes each chunk from an iterable to an unbuffered file, in a background thread.
 
     Python's buffers are not used: a thread that is blocked while it holds a buffer's lock would prevent the process
     from ending.
@@ -26,17 +26,17 @@ class WritingThread:
 
     def __init__(self, texts: Iterable[bytes], file: Any) -> None:
         self.problem: OSError | None = None
-        """The first error. Later texts are ignored."""
+        """The first write error. Later chunks are discarded."""
         self._over = threading.Event()
         self._thread = threading.Thread(target=self._write, args=(texts, file), name="ycsbpy-writing", daemon=True)
         self._thread.start()
 
     def give_up(self) -> None:
-        """Make ``finish`` stop waiting for a reader that does not read."""
+        """Make ``finish`` stop waiting for a blocked pipe."""
         self._over.set()
 
     def finish(self) -> bool:
-        """Wait until all texts are written. After ``give_up``, return False if they are not."""
+        """Wait until all chunks are written or ``give_up`` is called. Return whether the thread finished."""
         while not self._over.wait(_SIGNAL_LOOK_S):
             pass
         self._thread.join(_LAST_S)

@@ -1,1 +1,1 @@
-"""Methods that turn measurements into decisions. They use no clock, no network, and no other part of ycsbpy."""
+"""The statistical methods of ``capacity`` and ``compare``. They use no clock, network or other part of ycsbpy."""

@@ -1,21 +1,22 @@
-"""Searches for the highest rate at which a cluster meets all objectives.
+"""Searches for the highest rate at which a cluster meets all SLOs.
 
-``CapacitySearch`` only decides. Its caller runs the steps and counts::
+``CapacitySearch`` only chooses the rates. Its caller runs each step, and counts the *late* operations, which miss an
+SLO::
 
-    search = CapacitySearch([0.01], first_rate=1000)       # one objective: at most 1 % late operations
+    search = CapacitySearch([0.01], first_rate=1000)       # one SLO: at most 1 % late operations
     while (step := search.next_step()) is not None:
         ...                                                # run at step.rate, and ignore the first step.settle seconds
         while not search.add_second([(operations, late)]):
             ...                                            # count another second
-    answer = search.answer()
+    result = search.result()
 
-The search doubles the rate until an objective is missed. Then it runs steps at the estimated crossing until the
-estimate is narrow, and holds the result for half a minute. No step decides alone: each adds to the estimate of
-``crossing``.
+The search doubles the rate until an SLO is missed. Then it runs steps at the estimated capacity until the estimate is
+narrow, and sustains the resulting rate for half a minute. No step decides alone: all contribute to one estimate (see
+``crossing.py``).
 
-If a few seconds hold most of the late operations, a last step at a lower rate finds out why. A cluster that is merely
-full has hardly any late operations there. A cluster that stalls now and then still has them, and then the result
-depends on how many stalls the search happened to meet.
+If most late operations fall into a few seconds, a last step at a lower rate finds out why. A cluster that is merely
+saturated has hardly any late operations there. A cluster that stalls now and then still has them, and the result then
+depends on how many stalls occurred during the search.
 """
 
 from __future__ import annotations
@@ -36,22 +37,24 @@ if TYPE_CHECKING:
 __all__ = ["Answer", "CapacitySearch", "Ending", "Step"]
 
 _USUAL_S = 180
-"""Nearly all searches with the lengths below end within this time."""
+"""The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
 _NARROW_S, _HOLD_S, _BUDGET_S = 10, 30, 115
 _LONGEST_DOUBLING_S = 2 * _USUAL_S
-"""If no rate was too high until then, the search ends. Slow clusters need long steps."""
+"""The search ends if doubling has found no limit after this many seconds. Slow clusters need long steps."""
 _LEAST_COUNTED_S = 3
 _NEAR, _NEAR_S = 0.03, 15
-"""The search needs this number of seconds within 3 % of the answer."""
+"""The estimate counts as narrow only after this many seconds were measured within 3 % of it."""
 _FAR = 10
-"""A step has missed an objective by far if it had more late operations than this multiple of those allowed."""
+"""A step clearly misses an SLO if its late operations exceed the allowed number by this factor."""
 _FEW_SECONDS = 10
 _LOWER_RATE, _LOWER_S = 0.85, 20
 
 
 class Step(NamedTuple):
-    """Run at ``rate``. Ignore the first ``settle`` seconds, then count up to ``seconds`` seconds. A step ends earlier
-    if an objective is clearly missed, and after ``at_least`` seconds also if all are clearly met."""
+    """One step of a capacity search: run at ``rate``, ignore ``settle`` seconds, then measure for up to ``seconds``.
+
+    The step ends early if an SLO is clearly missed, or after ``at_least`` seconds if all are clearly met.
+    """
 
     rate: float
     settle: int
@@ -60,28 +63,28 @@ class Step(NamedTuple):
 
 
 class Ending(Enum):
-    """How a search ended."""
+    """The reason why a capacity search ended."""
 
     HELD = "held"
-    """The rate met the objectives for half a minute."""
+    """The rate met the SLOs for half a minute."""
     NOT_HELD = "not held"
-    """The time was over, and the rate missed an objective when it was held."""
+    """Time ran out, and the sustained test of the final rate missed an SLO."""
     TOO_LOW = "too low"
-    """The lowest rate missed an objective already."""
+    """Even the lowest rate missed an SLO."""
     AT_MOST = "at most"
-    """The highest allowed rate met the objectives for half a minute."""
+    """The highest allowed rate met the SLOs for half a minute."""
     STOPPED = "stopped"
-    """The caller ended the search, or the time was over before any rate was too high."""
+    """The caller ended the search, or time ran out before any rate missed an SLO."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """The highest rate that meets the objectives, which is between ``low`` and ``high`` with a probability of 95 %.
+    """The highest ``rate`` that meets the SLOs, with its 95 % interval from ``low`` to ``high``.
 
-    ``high`` is infinite if no rate was too high. If the search was stopped early, ``low`` can be the highest rate that
-    met the objectives, and ``high`` the lowest one that missed them. ``rate`` is 0 if no rate met the objectives.
-    ``objective`` is the index of the objective that limits the rate. If rare stalls decided the result, ``stalls`` is
-    the number of seconds that had them. The interval is then not to be trusted.
+    ``rate`` is 0 if no rate met the SLOs, and ``high`` is infinite if no rate missed them. If the search was stopped
+    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them. ``objective`` is
+    the index of the limiting SLO. If rare stalls decided the result, ``stalls`` is the number of seconds that had them,
+    and the interval is unreliable.
     """
 
     rate: float
@@ -93,10 +96,11 @@ class Answer:
 
 
 class CapacitySearch:
-    """The search. ``shares`` has the allowed share of late operations for each objective.
+    """Chooses the rates to test in a search for the highest rate that meets the SLOs.
 
-    It ends when the interval is within ``tolerance`` on each side, or about ``seconds`` have passed. With more seconds,
-    the steps are longer too, for clusters that are slow or stall. No step is above ``max_rate``.
+    ``shares`` has each SLO's allowed fraction of late operations. The search ends when the interval is within
+    ``tolerance`` on each side, or after about ``seconds``. More time also makes the steps longer, which helps with
+    clusters that are slow or stall. No step exceeds ``max_rate``.
     """
 
     def __init__(
@@ -126,12 +130,12 @@ class CapacitySearch:
         return self._step
 
     def repeat_step(self) -> None:
-        """Forget what was counted in the current step, because it has to run again."""
+        """Discard the current step's counts, so that the step can run again."""
         rate = self._step.rate if self._step else 0.0
         self._counts = [StepCounts(rate) for _ in self._crossings]
 
     def forget_misses_above(self, rate: float) -> None:
-        """Forget the steps that were faster than ``rate`` and missed an objective."""
+        """Discard the steps above ``rate`` that missed an SLO."""
         crossings = self._crossings
         for number in reversed(range(len(crossings[0].steps))):
             is_missed = any(crossing.excess(crossing.steps[number]) > 1 for crossing in crossings)
@@ -140,8 +144,7 @@ class CapacitySearch:
                     del crossing.steps[number]
 
     def add_second(self, counts: Sequence[tuple[int, int]]) -> bool:
-        """Add one second: for each objective the number of operations, and how many of them were late. Return True if
-        the step is over."""
+        """Record one second as (operations, late operations) for each SLO. Return True if the step is over."""
         assert self._step is not None
         for step, (operations, late) in zip(self._counts, counts, strict=True):
             step.operations.append(operations)
@@ -162,7 +165,7 @@ class CapacitySearch:
             self._answer = self._answer_so_far()
         return self._answer
 
-    # ---- the course of the search
+    # ---- the stages of the search
 
     def _double_and_narrow(self, rate: float) -> Iterator[Step]:
         yield from self._try(rate)
@@ -220,8 +223,10 @@ class CapacitySearch:
         return max(1, round(seconds * self._scale))
 
     def _try(self, rate: float) -> Iterator[Step]:
-        """A step that is long enough to allow ten late operations, if there is time. If it misses an objective, but not
-        by far, it runs again, because a single stall must not end the doubling."""
+        """Yield a step at ``rate`` that is long enough to allow ten late operations, if time permits.
+
+        A step that narrowly misses an SLO runs again, because a single stall must not end the doubling.
+        """
         needed = 10 / min(crossing.share for crossing in self._crossings) / rate
         step = Step(rate, 2, min(self._long(30), max(5, round(needed))))
         yield step
@@ -229,7 +234,7 @@ class CapacitySearch:
             yield step
 
     def _estimate(self) -> tuple[int, CrossingRange]:
-        """Estimate the lowest crossing, with the index of its objective."""
+        """Estimate the capacity. Return the index of the limiting SLO, and the rate at which it is first missed."""
         missed = [index for index, crossing in enumerate(self._crossings) if crossing.lowest_missed < math.inf]
         estimates = [(index, self._crossings[index].estimate()) for index in missed]
         return min(estimates, key=lambda estimate: estimate[1].middle)
@@ -247,7 +252,7 @@ class CapacitySearch:
     # ---- the current step
 
     def _keep_counts(self) -> None:
-        """Add the counts of the current step to the evidence, unless the step was cut short."""
+        """Add the current step's counts to the estimate, unless no second was measured."""
         if self._step is not None and self._counts[0].late:
             for crossing, counts in zip(self._crossings, self._counts, strict=True):
                 crossing.steps.append(counts)
@@ -255,14 +260,14 @@ class CapacitySearch:
             self.repeat_step()
 
     def _is_clear(self) -> tuple[bool, bool]:
-        """Whether one objective is clearly missed, and whether all are clearly met."""
+        """Return whether an SLO is clearly missed in the current step, and whether all are clearly met."""
         pairs = list(zip(self._crossings, self._counts, strict=True))
         clear = [crossing.is_clear(counts) for crossing, counts in pairs]
         missed = [crossing.excess(counts) > 1 for crossing, counts in pairs]
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
     def _excess(self) -> float:
-        """How often the late operations of the last step exceeded the allowed ones, for the worst objective."""
+        """Return the last step's ratio of late to allowed late operations, for the worst SLO."""
         return max(crossing.excess(crossing.steps[-1]) for crossing in self._crossings)
 
     def _worst(self) -> int:
@@ -273,11 +278,11 @@ class CapacitySearch:
         return min(crossing.lowest_missed for crossing in self._crossings)
 
     def _seconds_near(self, rate: float) -> int:
-        """How many seconds were counted at about this rate."""
+        """Return the number of seconds that were measured at about this rate."""
         return len(self._late_near(0, rate))
 
     def _late_seconds(self, objective: int, rate: float) -> int:
-        """How many seconds hold 80 % of the late operations at about this rate."""
+        """Return how few seconds account for 80 % of the late operations at about this rate."""
         late = sorted(self._late_near(objective, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))
 

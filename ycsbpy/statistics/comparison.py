@@ -1,10 +1,11 @@
-"""Compares builds by their runs: is the new one faster or slower than the old one, equal to it, or is that open?
+"""Tests whether a new build is faster than, slower than or equal to an old one, or whether the runs are inconclusive.
 
-A figure of a run differs from that of its build for two reasons, both measured in natural logarithms:
+A run's metric deviates from its build's true value for two reasons, both measured in natural logarithms:
 
-- The run is a sample. ``estimates`` finds this *error* from blocks of seconds, because slow operations come in bursts.
-- Each run meets other conditions. This *spread* shows only between runs, and two or three runs say little about it. So
-  ``compare`` begins with an assumption about it, which the runs correct. So do the other rows of a sweep
+- Sampling *error* within the run. ``estimates`` derives it from blocks of seconds, because slow operations come in
+  bursts.
+- The *spread*, or standard deviation between runs, caused by changing conditions. Two or three runs reveal little about
+  it, so ``compare`` starts from a prior. The runs update that prior, and so do the other rows of a sweep
   (``SharedNoise``).
 
 ``docs/compare.md`` states the assumptions for users.
@@ -49,40 +50,44 @@ __all__ = [
 
 RATE = "rate"
 Figure = str | float
-"""What is compared: ``RATE``, or a percentile as its rank from 0 to 100."""
+"""Identifies a compared metric: ``RATE``, or a percentile from 0 to 100."""
 
 NARROW = 0.1
-"""There is "no difference" only if the change is known to be smaller than this share."""
+"""The verdict is "no difference" only if the relative change is known to be smaller than this."""
 THROUGHPUT_LEVEL = 0.02
-"""At most 5 % of the reports on equal builds may name a change. The comparisons of throughput share this part of it.
-The rest is for the latencies, and for noise that the model lacks."""
+"""The significance level that all throughput comparisons in a report share.
+
+At most 5 % of the reports on equal builds may show a change. The remainder is for latencies and unmodelled noise.
+"""
 BLOCKS, LEAST_BLOCKS = 20, 5
 _LEAST_OPERATIONS = 20
 _BURST = 10
-"""Without blocks, slow operations are taken to come in bursts of this many."""
+"""The assumed burst size of slow operations, if a run is too short to measure it."""
 _RESOLUTION = 0.003
-"""The least error of a figure."""
+"""The lower limit for a metric's relative standard error."""
 
 _STEADY, _STEADY_TAIL, UNSTEADY = 0.02, 0.1, 0.3
-"""The expected spread between steady runs, the same for percentiles above the median, and the largest one."""
+"""The prior run-to-run standard deviations: for steady runs, for their tail percentiles, and the maximum."""
 _POWER = NormalDist().inv_cdf(0.8)
-"""A change that is this many standard errors beyond the threshold is found in four cases of five."""
+"""The z-score for a statistical power of 80 %."""
 
 
 class Counts(Protocol):
-    """The latencies of a part of a run."""
+    """A latency histogram of a part of a run."""
 
     @property
     def total(self) -> int: ...
 
     def at_or_below(self, value_ns: int, /) -> int:
-        """The number of latencies up to this value."""
+        """Return the number of latencies at or below this value."""
 
 
 @dataclass(frozen=True, slots=True)
 class RunWindows:
-    """A run for the comparison: the latencies and the rate of its seconds or of longer parts, and the percentiles of
-    the whole run in nanoseconds. Response times include dropped operations; the rate does not."""
+    """The input for estimating a run's metrics: each window's latencies and rate, and the whole run's percentiles.
+
+    Latencies are in nanoseconds. Response times include dropped operations; the rates do not.
+    """
 
     windows: Sequence[Counts]
     rates: Sequence[float]
@@ -90,8 +95,11 @@ class RunWindows:
 
 
 class Estimate(NamedTuple):
-    """A figure of a run as a natural logarithm, its standard error, and the spread to expect between such runs. The
-    error is infinite if the run has too few operations. With ``at_least``, the figure may be any higher one."""
+    """One run's estimate of a metric, in natural logarithms.
+
+    ``error`` is the standard error, which is infinite if the run has too few operations. ``spread`` is the expected
+    standard deviation between runs. With ``at_least``, the value is only a lower bound.
+    """
 
     value: float
     error: float
@@ -100,7 +108,7 @@ class Estimate(NamedTuple):
 
 
 class Range(NamedTuple):
-    """A figure with its interval."""
+    """A metric's estimated value, with the bounds of its interval."""
 
     value: float
     low: float
@@ -119,8 +127,11 @@ class Speed(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """The change of a figure from the old runs to the new ones. ``change`` is 0.05 if the figure rose by 5 %. It is
-    between ``low`` and ``high``. ``noise`` is the standard deviation of the figure's logarithm in a single run."""
+    """The change of a metric from the old runs to the new ones.
+
+    ``change`` is 0.05 if the metric rose by 5 %, and ``low`` and ``high`` bound its interval. ``noise`` is the standard
+    deviation of the metric's logarithm in a single run.
+    """
 
     old: float
     new: float
@@ -136,25 +147,30 @@ class Change:
 
     @property
     def detectable_factor(self) -> float:
-        """The smallest ratio of two builds that such runs tell from none, in four cases of five."""
+        """The smallest ratio between two builds that these runs could detect with 80 % power."""
         if self.low <= -1:
             return math.inf
         return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER / _normal_value(self._level)) / 2)
 
     def runs_to_show(self, share: float) -> float:
-        """About how many runs of each build tell a change of this share from none, in four cases of five. The last term
-        is Guenther's correction for a variance that is estimated from the same runs."""
+        """Estimate the runs per build needed to detect a relative change of ``share`` with 80 % power.
+
+        The last term is Guenther's correction for a variance that is estimated from the same runs.
+        """
         z = _normal_value(self._level)
         return 2 * ((z + _POWER) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
 
     def shown_by(self, runs: int) -> float:
-        """Roughly the reverse of ``runs_to_show``."""
+        """Estimate the smallest relative change that this many runs per build detect with 80 % power."""
         return math.expm1((_normal_value(self._level) + _POWER) * self.noise * math.sqrt(2 / runs))
 
 
 def level_of(kinds: int, gated: int = 0) -> float:
-    """The probability with which each interval of a gate may be wrong, half of it at each end. The kinds of operation
-    share 5 %. So do the slower ends of the ``gated`` figures, which can fail a gate."""
+    """Return the two-sided significance level for each interval, corrected for multiple comparisons.
+
+    5 % is divided among the ``kinds`` of operations, or, if that is stricter, among the one-sided tests of the
+    ``gated`` metrics, which ``--fail-on`` checks.
+    """
     return 0.05 / max(kinds, gated / 2, 1)
 
 
@@ -162,7 +178,7 @@ def level_of(kinds: int, gated: int = 0) -> float:
 
 
 def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[Figure, Estimate]:
-    """Estimate the rate and the percentiles of a run, for intervals that are wrong with the probability ``level``."""
+    """Estimate a run's rate and percentiles, with errors that suit the significance ``level``."""
     count = min(BLOCKS, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * block // count for block in range(count + 1))]
     blocks = _Blocks([run.windows[part] for part in parts], run.percentile_ns)
@@ -174,7 +190,7 @@ def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[Fig
 
 
 def average(values: Sequence[float]) -> Estimate:
-    """Estimate a rate or a mean latency from its values in the blocks of a run."""
+    """Estimate a rate or a mean latency from its values in consecutive segments of a run."""
     mean = fmean(values)
     if not mean:
         return Estimate(0.0, math.inf)
@@ -185,7 +201,7 @@ def average(values: Sequence[float]) -> Estimate:
 
 
 class _Blocks:
-    """The latencies of a run in consecutive blocks, which are taken to be independent."""
+    """A run's latencies, divided into consecutive time blocks that are treated as independent samples."""
 
     def __init__(self, blocks: Sequence[Sequence[Counts]], percentile_ns: Callable[[float], int]) -> None:
         self._blocks = [block for block in blocks if any(window.total for window in block)]
@@ -195,22 +211,25 @@ class _Blocks:
         self.total = sum(self._totals)
 
     def estimate(self, rank: float, level: float) -> Estimate:
-        """The share of operations above a percentile is uncertain, so the percentile could be that of a lower rank. The
-        distance to it gives the error. Higher ranks are not used: a few operations decide them, or there are none."""
+        """Estimate a latency percentile and its standard error.
+
+        The fraction of operations above a percentile is uncertain, so the true value could be that of a lower rank. The
+        distance to that value gives the error. Higher ranks are not used, because they rest on few or no operations.
+        """
         z = _normal_value(level)
         t = critical_value(level, len(self._blocks) - 1) if self._are_enough else z
         lowest = rank
-        for _ in range(2):  # the share above the lower rank varies more, most of all if it is one stall
+        for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
             lowest = max(0.0, min(lowest, rank - 100 * t * self._error_of_share(lowest)))
         value = self._log_percentile(rank)
         error = (value - self._log_percentile(lowest)) / z
         if rank <= 50:
             return Estimate(value, error, math.hypot(_STEADY, self._wander()))
-        # A tail that is uncertain within a run comes from disturbances, and the next run meets other ones.
+        # An uncertain tail comes from disturbances, which differ from run to run.
         return Estimate(value, error, math.hypot(_STEADY_TAIL, 1.5 * self._wander(), 3 * error))
 
     def _error_of_share(self, rank: float) -> float:
-        """The standard error of the share of operations above a percentile."""
+        """Return the standard error of the fraction of operations above a percentile."""
         share = 1 - rank / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
         if not self._are_enough:
@@ -221,7 +240,7 @@ class _Blocks:
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
 
     def _wander(self) -> float:
-        """How much the median differs between the blocks. Runs are expected to differ as much as their parts do."""
+        """Return the standard deviation of the log median between blocks. Whole runs are expected to vary as much."""
         if not self._are_enough:
             return UNSTEADY / 2
         shares = (part / total for part, total in zip(self._below(50), self._totals, strict=True))
@@ -239,8 +258,11 @@ class _Blocks:
 
 
 class SharedNoise:
-    """What all rows of a report show about the spread of one figure. A row has the runs of one test, as a side for each
-    server. Rows must be independent, so two figures of the same runs are not two rows."""
+    """Pools the evidence on one metric's run-to-run variance over all rows of a sweep.
+
+    A row has the runs of one test, with a group for each server. Rows must be independent, so two metrics of the same
+    runs cannot be two rows.
+    """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
         self._row_of: dict[tuple[float, ...], int] = {}
@@ -252,7 +274,7 @@ class SharedNoise:
         self._prior = SpreadPrior(likelihoods)
 
     def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
-        """The probability of each of the ``FACTORS`` for these sides, by the other rows."""
+        """Return the prior probability of each of the ``FACTORS`` for these groups of runs, based on the other rows."""
         return self._prior.without({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
 
 
@@ -265,7 +287,7 @@ def compare(
     narrow: float = NARROW,
     shared: SharedNoise | None = None,
 ) -> Change:
-    """Compare one figure of the old runs with that of the new ones. ``more_is_faster`` is for rates."""
+    """Compare one metric between old and new runs at the significance ``level``. Set ``more_is_faster`` for rates."""
     plain = [fmean(run.value for run in side) for side in (old, new)]
     old, new = _usable(old), _usable(new)
     if not old or not new:
@@ -287,7 +309,7 @@ def compare(
 
 
 def typical(runs: Sequence[Estimate], level: float = 0.05) -> Range:
-    """The figure of a build, from one or more of its runs."""
+    """Combine the estimates of one or more runs into a single value with an interval."""
     if not _usable(runs):
         return Range(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
     cases, weights = _cases((_usable(runs),))
@@ -297,7 +319,7 @@ def typical(runs: Sequence[Estimate], level: float = 0.05) -> Range:
 
 
 class _Side(NamedTuple):
-    """The runs of a build, if their spread is known. ``fit`` is the logarithm of their likelihood."""
+    """A group of runs, fitted for a given run-to-run standard deviation. ``variance`` is that of the ``mean``."""
 
     mean: float
     variance: float
@@ -313,8 +335,11 @@ class _Side(NamedTuple):
         return cls(mean, 1 / total, fit / 2, len(runs))
 
     def error_above(self, other: _Side) -> float:
-        """The standard error of how far this mean is above the other one, which could be too low by chance. The other's
-        runs say little about that, because errors are measured downwards. Equal builds vary alike, so these runs do."""
+        """Return the standard error of how far this group's mean is above the other's, which may be too low by chance.
+
+        The other group's errors say little about that, because errors are measured downwards. This group's variance
+        therefore serves as a minimum, since equal builds vary alike.
+        """
         alike = self.variance * self.runs / other.runs
         return math.sqrt(self.variance + max(alike, min(other.variance, UNSTEADY**2 / other.runs)))
 
@@ -328,7 +353,7 @@ def _values(runs: Sequence[Estimate]) -> tuple[float, ...]:
 
 
 def _fits(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_Side]]:
-    """Fit each side at every candidate spread."""
+    """Fit each group of runs at every candidate standard deviation."""
     expected = fmean(min(run.spread, UNSTEADY) for side in sides for run in side)
     return {expected * factor: [_Side.of(side, expected * factor) for side in sides] for factor in FACTORS}
 
@@ -336,7 +361,10 @@ def _fits(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_Side]]:
 def _cases(
     sides: Sequence[Sequence[Estimate]], shared: SharedNoise | None = None
 ) -> tuple[list[list[_Side]], list[float]]:
-    """The fits at every candidate spread, and their posterior weights. The prior falls steeply above ``UNSTEADY``."""
+    """Fit each group of runs at every candidate standard deviation. Return the fits and their posterior weights.
+
+    The prior falls steeply above ``UNSTEADY``.
+    """
     fits, prior = _fits(sides), (shared or SharedNoise([sides])).prior_for(sides)
     weights = probabilities(
         math.log(probability) - math.log1p((spread / UNSTEADY) ** 4) + sum(side.fit for side in case)
@@ -346,7 +374,7 @@ def _cases(
 
 
 def _half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
-    """Half the interval of a mixture of normal distributions with these standard deviations."""
+    """Return the interval half-width of a mixture of normal distributions with these standard deviations."""
     low, high = 0.0, _normal_value(level) * max(errors)
     while high - low > 1e-3 * high:
         middle = (low + high) / 2

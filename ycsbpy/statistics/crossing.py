@@ -1,11 +1,12 @@
-"""Estimates the rate at which a cluster begins to miss an objective, from steps at several rates.
+"""Estimates the rate at which a cluster begins to miss an SLO, from steps at several rates.
 
-An objective such as "p99 below 5 ms" means "at most 1 % of the operations are late". The share of late operations grows
-with the rate, and the highest rate that meets the objective is where this share crosses the allowed one. Counting late
-operations has less noise than a percentile, and the counts of all steps add up to one estimate.
+An SLO such as "p99 below 5 ms" means "at most 1 % of the operations are late". The fraction of late operations grows
+with the rate. The *crossing* is the rate at which it reaches the allowed fraction. Counting late operations has less
+noise than a percentile, and the counts of all steps add up to one estimate.
 
-The model is ``late share = allowed share * (rate / crossing) ** slope``. The estimate rates each crossing on a grid by
-how well it explains all steps, with slopes from flat (background noise) to steep (a queue just below saturation).
+The model is ``late fraction = allowed fraction * (rate / crossing) ** slope``. Each candidate crossing on a grid is
+scored by how well it explains all steps, with slopes from flat (background noise) to steep (a queue just below
+saturation).
 """
 
 from __future__ import annotations
@@ -22,18 +23,18 @@ __all__ = ["Crossing", "CrossingRange", "StepCounts"]
 
 _SLOPES = [0.3 * 500 ** (place / 17) for place in range(18)]
 _GRID, _ROUGH_GRID = 0.003, 0.015
-"""The distance between two crossings, as a logarithm. The rough grid finds out where the fine one is needed."""
+"""The spacing of candidate rates, in natural logarithms. The coarse grid locates the range for the fine one."""
 _IMPLAUSIBLE = 12.0
-"""Crossings that are e¹² times less likely than the best are left out."""
+"""Candidate rates that are e¹² times less likely than the best are excluded."""
 _REACH = 3.0
-"""The model holds within a factor of e³ of the allowed share. Farther away, a step only proves "far too many" or
+"""The model holds within a factor of e³ of the allowed late fraction. Beyond that, a step only shows "far too many" or
 "hardly any"."""
 _UNKNOWN_BURST = 20.0
 
 
 @dataclass(slots=True)
 class StepCounts:
-    """What was counted in each second of a step at one rate: operations, and how many of them were late."""
+    """The number of operations, and of those that missed the SLO, in each second of a step at one rate."""
 
     rate: float
     operations: list[int] = field(default_factory=list)
@@ -41,8 +42,10 @@ class StepCounts:
 
 
 class CrossingRange(NamedTuple):
-    """The crossing is below ``low`` with a probability of 2.5 %, below ``cautious`` with 35 %, below ``middle`` with
-    50 % and below ``high`` with 97.5 %."""
+    """Quantiles of the estimated rate at which an SLO is first missed.
+
+    ``low`` is the 2.5 % quantile, ``cautious`` the 35 %, ``middle`` the 50 % and ``high`` the 97.5 % quantile.
+    """
 
     low: float
     cautious: float
@@ -51,7 +54,7 @@ class CrossingRange(NamedTuple):
 
 
 class _Evidence(NamedTuple):
-    """A step for the model. ``log_excess`` is the logarithm of ``late / allowed``."""
+    """One step's counts of late operations, as input for the model. ``log_excess`` is ``log(late / allowed)``."""
 
     log_rate: float
     allowed: float
@@ -60,7 +63,7 @@ class _Evidence(NamedTuple):
 
 
 class Crossing:
-    """Finds the rate above which more than ``share`` of the operations are late. Append each step to ``steps``."""
+    """Estimates the rate above which too many operations miss an SLO. Append each measured step to ``steps``."""
 
     def __init__(self, share: float) -> None:
         self.share = share
@@ -69,12 +72,12 @@ class Crossing:
 
     @property
     def lowest_missed(self) -> float:
-        """The lowest rate at which each step had too many late operations; infinite if there is none."""
+        """The lowest rate at which every step missed the SLO; infinite if there is none."""
         met = {step.rate for step in self.steps if self.excess(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
     def excess(self, step: StepCounts) -> float:
-        """The number of late operations in a step, as a multiple of the allowed number."""
+        """Return a step's number of late operations, as a multiple of the allowed number."""
         return sum(step.late) / max(self.share * sum(step.operations), 1e-9)
 
     def is_clear(self, step: StepCounts) -> bool:
@@ -83,7 +86,7 @@ class Crossing:
         return late > 4 * max(allowed, self._burst) or (late < allowed / 4 and allowed > 6 * self._burst)
 
     def estimate(self) -> CrossingRange:
-        """Estimate the crossing from all steps so far."""
+        """Estimate the rate at which the SLO is first missed, from all steps so far."""
         self._burst = self._burst_size()
         evidence = [self._evidence(step) for step in self.steps]
         highest = max(step.rate for step in self.steps)
@@ -109,11 +112,11 @@ class Crossing:
         return [self._fit(steps, crossing, slope) for slope in _SLOPES]
 
     def _fit(self, steps: Sequence[_Evidence], crossing: float, slope: float) -> float:
-        """The logarithm of how well a crossing (itself a logarithm) and a slope explain the steps.
+        """Return the log-likelihood of the steps, given a slope and the logarithm of a candidate capacity.
 
         Late operations come in bursts, so their number varies more than that of independent events. Steps far from the
-        crossing count less, because the model is only roughly right there. The loss grows slowly with the deviance, so
-        that one odd step can't decide the result.
+        candidate count less, because the model is only roughly right there. The loss grows slowly with the deviance, so
+        that one odd step cannot decide the result.
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
@@ -125,8 +128,10 @@ class Crossing:
         return fit
 
     def _burst_size(self) -> float:
-        """How many late operations come together: the variance of their number over its mean, from the steps near the
-        crossing. Bursts can be longer than a second, so blocks of five seconds count too."""
+        """Estimate the burst size of late operations, as the variance-to-mean ratio in the steps near the capacity.
+
+        Bursts can be longer than a second, so blocks of five seconds are examined too.
+        """
         near = [step for step in self.steps if 1 / 20 < self.excess(step) < 3]
         sizes = [_variance_over_mean(near, seconds) for seconds in (1, 5)]
         longest = 20 * self.share * self.steps[-1].rate  # otherwise one long burst would void all other steps
@@ -134,7 +139,7 @@ class Crossing:
 
 
 def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
-    """The variance of the late operations in blocks of some seconds, over their mean; 0 if there are too few blocks."""
+    """Return the variance-to-mean ratio of late operations per block of ``seconds``; 0 with too few blocks."""
     squares = mean = 0.0
     freedom = 0
     for step in steps:
@@ -153,12 +158,12 @@ def _grid(start: float, end: float, distance: float) -> list[float]:
 
 
 def _blocks(counts: Sequence[int], seconds: int) -> Iterator[int]:
-    """Sums of this many neighbouring seconds. An incomplete block at the end is left out."""
+    """Sum per-second counts in blocks of ``seconds``. An incomplete last block is dropped."""
     return (sum(counts[end - seconds : end]) for end in range(seconds, len(counts) + 1, seconds))
 
 
 def _interpolate(at: float, places: Sequence[float], values: Sequence[float]) -> float:
-    """The value at a place between the known ones, which are in ascending order; the first or last value outside."""
+    """Interpolate linearly between points in ascending order. Outside their range, return the first or last value."""
     after = next((index for index, place in enumerate(places) if place >= at), len(places))
     if after in (0, len(places)):
         return values[min(after, len(places) - 1)]

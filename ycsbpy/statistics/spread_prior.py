@@ -1,12 +1,12 @@
-"""Lets the rows of a report share what they know about the spread between runs.
+"""A hierarchical prior for the *spread* (standard deviation) between runs, pooled over the rows of a sweep.
 
-Three runs of each server say little about one row's spread, but the rows together say much if they are alike. A
-moderated t-test assumes that they are. This hierarchical model also weighs that they are not, so that one noisy test
-neither gets the narrow interval of the steady ones nor hides a change in them.
+Three runs per server reveal little about one row's spread, but many rows do if they are alike. A moderated t-test
+assumes that they are. This model also allows that they are not, so that one noisy test neither gets the narrow interval
+of the steady ones nor hides a change in them.
 
-A row's spread is its expected spread times one of the ``FACTORS``. A *hypothesis* says how these factors are
-distributed over the rows: it is a typical factor with one of the ``_SHAPES``. ``test_error_rates.py`` has the
-simulations by which the numbers were chosen.
+A row's spread is its expected spread times one of the ``FACTORS``. A *hypothesis* is a distribution of these factors
+over the rows: a typical factor with one of the ``_SHAPES``. ``test_error_rates.py`` has the simulations by which the
+numbers were chosen.
 """
 
 from __future__ import annotations
@@ -25,8 +25,10 @@ __all__ = ["FACTORS", "SpreadPrior", "probabilities"]
 
 
 class _Shape(NamedTuple):
-    """How much the rows differ. ``deviation`` is the standard deviation of the logarithms of the ordinary rows'
-    factors. The factor of an outlier can be far larger."""
+    """A hypothesis on how much the noise differs between a sweep's rows, with its prior ``probability``.
+
+    ``deviation`` is the standard deviation of the ordinary rows' log factors. An outlier's factor can be far larger.
+    """
 
     probability: float
     deviation: float
@@ -38,17 +40,17 @@ FACTORS = tuple(map(math.exp, _LOG_FACTORS))
 _SHAPES = (_Shape(0.6, 0.15, 0.02), _Shape(0.2, 0.15, 0.25), _Shape(0.2, 0.5, 0.1))
 _HYPOTHESES = tuple(product(_LOG_FACTORS, _SHAPES))
 _TYPICAL_DEVIATION = 0.65
-"""Before any run, the typical factor is between a half and two in about two cases of three."""
+"""The prior standard deviation of the typical log factor: the factor is between 0.5 and 2 in about 2 of 3 cases."""
 _OUTLIER_DEVIATION = 1.0
 
 
 class SpreadPrior:
-    """The probabilities of the ``FACTORS`` for a row, given the other rows."""
+    """The prior distribution of one row's run-to-run noise, learned from the other rows of a sweep."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
-        """Each row has the likelihood of its runs for each factor."""
+        """Build the prior from each row's likelihood at each of the ``FACTORS``."""
         self._evidence = [[math.log(_dot(row, each)) for each in _distributions()] for row in rows]
-        # Runs that differ more than expected are believed at once. Runs that agree may do so by chance.
+        # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
         centre = max(0.0, median_high([_LOG_FACTORS[row.index(max(row))] for row in rows] or [0.0]))
         assumed = [
             math.log(shape.probability) + _log_density(typical, centre, _TYPICAL_DEVIATION)
@@ -57,7 +59,8 @@ class SpreadPrior:
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
     def without(self, indexes: Collection[int]) -> list[float]:
-        """The prior for a comparison of the rows at these indexes, whose own runs must not count twice."""
+        """Return the prior without the evidence of these rows, so that their runs do not count twice in their
+        comparison."""
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = probabilities(total - sum(own) for total, *own in terms)
         return [_dot(weights, of_factor) for of_factor in zip(*_distributions(), strict=True)]
@@ -74,7 +77,7 @@ def probabilities(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _distributions() -> list[list[float]]:
-    """For each hypothesis, the probability of each factor."""
+    """Return the probability of each of the ``FACTORS`` under each hypothesis."""
     distributions = []
     for typical, shape in _HYPOTHESES:
         ordinary = probabilities(_log_density(at, typical, shape.deviation) for at in _LOG_FACTORS)

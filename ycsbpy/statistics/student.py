@@ -10,8 +10,7 @@ __all__ = ["critical_value"]
 
 @cache
 def critical_value(level: float, freedom: int) -> float:
-    """How many standard errors a mean is off with a probability of ``level``, in either direction, if the standard
-    error was estimated with ``freedom`` degrees of freedom."""
+    """Return the two-sided critical value of Student's t for a significance ``level`` and degrees of ``freedom``."""
     low, high = 0.0, math.pi / 2
     for _ in range(60):
         angle = (low + high) / 2
@@ -20,7 +19,7 @@ def critical_value(level: float, freedom: int) -> float:
 
 
 def _within(angle: float, freedom: int) -> float:
-    """The probability of a t between ``±sqrt(freedom) * tan(angle)``, for a whole number of degrees of freedom."""
+    """Return the probability that ``|t| < sqrt(freedom) * tan(angle)``, for integer degrees of freedom."""
     cosine, odd = math.cos(angle), freedom % 2
     term = total = cosine if odd else 1.0
     for step in range(2 + odd, freedom, 2):
