@@ -54,7 +54,7 @@ LoopFactory = Callable[[], asyncio.AbstractEventLoop]
 
 
 class Session:
-    """An open driver of either form with blocking calls. The format of each result is checked."""
+    """A blocking wrapper around an open driver, async or sync, that validates the shape of every result."""
 
     def __init__(self, driver: Driver | SyncDriver, loop_factory: LoopFactory | None = None) -> None:
         self.driver = driver
@@ -74,7 +74,7 @@ class Session:
             self._runner.close()
 
     def finish(self, call: Any) -> Any:
-        """Return the result of a call. If the driver's method is a coroutine, this runs it to its end."""
+        """Return the result of a driver call, running it to completion if it is a coroutine."""
         return call if self._runner is None else self._runner.run(call)
 
     def read(self, table: str, key: bytes, fields: Sequence[str] | None = None) -> Result:
@@ -125,7 +125,7 @@ def _needs_scans(session: Session) -> None:
 
 
 def _first_key(session: Session) -> bytes:
-    """Where a scan of a whole table starts. Skips the test if the driver has no scans."""
+    """Return the start key for scanning a whole table. Skips the test if the driver has no scans."""
     _needs_scans(session)
     return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
 
@@ -149,7 +149,8 @@ def _check_form(kind: OpKind, result: Result) -> None:
 
 
 class DriverContract:
-    """The test suite, described in the module. Each test gets its own driver and table."""
+    """The pytest suite that every driver must pass. Subclass it and override the ``driver`` fixture. Each test gets its
+    own driver and table."""
 
     fields: ClassVar[Sequence[str]] = ("field0", "field1", "field2", "field3")
     """The configured fields of a record, in order; at least three."""
@@ -164,7 +165,7 @@ class DriverContract:
 
     @pytest.fixture
     def unreachable_driver(self) -> Driver | SyncDriver | None:
-        """The same kind of driver for a database that cannot be reached; ``None`` if this does not exist."""
+        """A driver configured for an unreachable database, or ``None`` to skip the test that needs one."""
         return None
 
     @pytest.fixture
@@ -174,7 +175,7 @@ class DriverContract:
 
     @pytest.fixture
     def neighbours(self, table: str) -> Sequence[str]:
-        """More empty tables. Their names are next to ``table`` in sort order."""
+        """The names of further empty tables that sort right next to ``table``."""
         return [f"{table}0", f"{table}z", table[:-1]]
 
     @pytest.fixture
@@ -183,7 +184,7 @@ class DriverContract:
             yield session
 
     def record(self, mark: str = "", size: int = 20) -> dict[str, bytes]:
-        """A record with all fields. ``mark`` makes its values different from those of other records."""
+        """Return a record with all fields. ``mark`` is a tag that makes its values unique."""
         return {name: f"{mark}/{name}/".encode().ljust(size, b".") for name in self.fields}
 
     # -- one record

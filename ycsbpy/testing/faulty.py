@@ -1,4 +1,4 @@
-"""A driver for tests that delays calls, fails, loses answers and raises exceptions as scripted.
+"""A fault-injecting driver for tests, which delays calls, fails, loses responses and raises exceptions as scripted.
 
 Calls are numbered from 0 in the order in which they start. The script selects what happens to each. Records are stored
 in ``MemoryTables``, so a test can compare the final data with the results of the calls. Delays use the clock that is
@@ -29,7 +29,7 @@ Script = Mapping[int, "Step"] | Callable[[int, OpKind], "Step | None"]
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What happens to one call.
+    """The scripted behaviour of one driver call.
 
     The call takes ``delay_ns``. If ``outcome`` is ``None``, it then succeeds normally. Otherwise it returns this
     outcome with ``error``, and a write takes effect only if ``applied`` is set. ``raises`` is an exception to raise,
@@ -57,11 +57,11 @@ class Call:
 
 
 class ScriptedDriver(Driver):
-    """Stores records in memory, and fails as ``script`` says: a mapping from call numbers to steps, or a function of
-    the call's number and kind.
+    """An in-memory driver that injects scripted delays and failures.
 
-    ``delay_ns`` is the duration of calls without a step. ``calls`` has all calls so far, in order. ``open`` raises
-    ``open_error`` if it is set.
+    ``script`` is a mapping from call numbers to steps, or a function of the call's number and kind. ``delay_ns`` is the
+    duration of calls without a step. ``calls`` has all calls so far, in order. ``open`` raises ``open_error`` if it is
+    set.
     """
 
     name = "scripted"
@@ -116,7 +116,7 @@ class ScriptedDriver(Driver):
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
     ) -> Result:
-        """The script counts this as one call."""
+        """Read and update a record as a single scripted call."""
 
         def serve() -> Result:
             read = self.tables.read(table, key, fields)

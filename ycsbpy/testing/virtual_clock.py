@@ -18,7 +18,7 @@ T = TypeVar("T")
 
 
 class _Loop(asyncio.SelectorEventLoop):
-    """An event loop that knows when no callback is ready."""
+    """An event loop that can run until no callback is ready."""
 
     _has_new_callbacks = False
 

@@ -1,4 +1,4 @@
-"""Workloads: they create the operations of a run from a seed."""
+"""Workloads, which generate the operations of a run from a seed."""
 
 from ycsbpy.ops import Phase
 from ycsbpy.workload.base import Workload

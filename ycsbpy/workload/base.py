@@ -1,8 +1,8 @@
-"""The base class of workloads. A workload creates an operation for each operation number.
+"""The base class of workloads. A workload generates an operation for each operation number.
 
-It does no I/O and uses no clock. Its only state is which keys have been inserted. Subclass ``Workload`` to create each
-operation in Python. Only ``draw`` is required. With the other members a workload says what it does, and commands ask
-nothing else: the built-in workloads have no powers that yours cannot have.
+A workload does no I/O and uses no clock. Its only state is which keys have been inserted. Subclass ``Workload`` to
+generate operations in Python. Only ``draw`` is required. The other members declare optional features, and custom
+workloads can use them just as the built-in ones do.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ __all__ = ["Workload"]
 
 
 class Workload(ABC):
-    """Creates operations. Each thread needs an object of its own, see ``for_thread``."""
+    """Generates the operations of a benchmark. Each thread needs its own instance; see ``for_thread``."""
 
     table: str = "usertable"
     warnings: tuple[str, ...] = ()
@@ -40,43 +40,54 @@ class Workload(ABC):
     batches: bool = False
     """Whether ``draw_as`` is implemented, which ``batch.size`` needs."""
     checks: bool = False
-    """Whether the data of answers are checked by ``check``."""
+    """Whether ``check`` verifies the data that the database returns."""
     seed: int | None = None
-    """The seed of its random choices, if it has ``with_seed``."""
+    """The random seed, if the workload implements ``with_seed``."""
     kind_names: Sequence[str] = KIND_NAMES
-    """The name of each ``Operation.kind`` in results. Append names for kinds that ``own_calls`` does."""
+    """The name of each ``Operation.kind`` in results. Append names for the custom kinds that ``own_calls``
+    implements."""
     finds_all: bool = False
-    """Whether each record that a run asks for must exist, unless records expire. A run that misses many then fails."""
+    """Whether every record that a run requests must exist, unless records expire. If so, a run with many misses
+    fails."""
     needs_load: bool = False
-    """Whether a run is refused on a table that was never loaded, since absent keys would not show that."""
+    """Whether to reject a run on a table that was never loaded. Set this if missing keys would not reveal the
+    problem."""
     absent_share: float = 0.0
-    """The share of reads that ask for an absent key on purpose (``asks_for_absent``). They succeed without a record,
-    and count under the last of ``kind_names``."""
+    """The fraction of reads that deliberately request a nonexistent key (see ``asks_for_absent``).
+
+    These reads succeed without a record, and are reported under the last of ``kind_names``.
+    """
     blind_updates: bool = False
     """Whether an update replaces the record without reading it, like an insert."""
     appends_from: int = 0
-    """If a run inserts numbered records after the loaded ones: the first number. With ``key`` and
-    ``with_inserts_from``, it then begins after the records of earlier runs."""
+    """The number of the first record that a run inserts after the loaded ones, or 0 if it inserts none.
+
+    With ``key`` and ``with_inserts_from``, this lets a run insert after the records of earlier runs.
+    """
     describes_table: bool = False
-    """Whether a load stores its properties and its progress in the database, for later commands and ``--resume``. Its
-    operation 0 must then write the record ``insertstart``, and it needs ``loaded_operations``."""
+    """Whether a load stores a manifest and its progress in the database, for later commands and ``--resume``.
+
+    If so, operation 0 of the load must write record ``insertstart``, and ``loaded_operations`` must be implemented.
+    """
     checks_table: bool = False
     """Whether ``check_table`` is implemented, which ``verify data`` and ``chaos`` then call."""
     key_order: KeyOrder | None = None
     """If set, operations on one key run in the order of their numbers, with any number of clients."""
     native_source: OperationSource | None = None
-    """If set, the native engine may draw from this, and call no method of the workload."""
+    """An optional native generator of operations. The native engine can use it without calling the workload's
+    methods."""
     strict_data: StrictData | None = None
-    """Stamps, logs and checks what the native engine writes and reads, with ``dataintegrity=strict``."""
+    """The verifier for ``dataintegrity=strict``, which stamps and logs the native engine's writes and checks its
+    reads."""
     _ycsbpy_steps: tuple[StepSize, ...] | None = None
-    """The steps of a load that forms its own blocks."""
+    """The size of each load step, if the workload batches its records itself, as a scenario does."""
     _ycsbpy_sql_scenario: str = ""
-    """The name of a scenario whose ``own_calls`` go to an SQL server."""
+    """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_draws_late: bool = False
-    """Whether clients in Python draw an operation only when it begins, instead of before they wait for its time.
-    This cannot be combined with ``key_order``."""
+    """Whether clients in Python generate each operation just as it starts, rather than before waiting for its due time.
+    Incompatible with ``key_order``."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
@@ -98,7 +109,8 @@ class Workload(ABC):
         raise NotSupportedError(f"batch.size: {type(self).__name__} generates no batches; write 1")
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:  # noqa: B027  optional
-        """An operation ended. If it is an insert with the outcome ``OK``, later operations may read the record."""
+        """Handle the result of a finished operation. After a successful insert, later operations may read the
+        record."""
 
     def check(self, operation: Operation, result: Result) -> str:
         """Check the data of a result that is ``OK`` or ``NOT_FOUND``. Return one line that describes the error, or an
@@ -114,29 +126,36 @@ class Workload(ABC):
         return self
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
-        """The names of the operations that can occur in a phase. A workload without a load has none for it."""
+        """Return the names of the operations that can occur in a phase. A workload without a load returns none for the
+        load phase."""
         return self.kind_names
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
-        """The kinds of operations that are not the driver's method of that name, each with the function that does it.
-        Raises ``NotSupportedError`` if the driver lacks what they need."""
+        """Return custom implementations by operation kind, which replace or extend the driver's methods.
+
+        Raises ``NotSupportedError`` if the driver lacks a feature that they need.
+        """
         return {}
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
-        """Check the data while nothing writes them, and return one line about what holds. Raises
-        ``DataIntegrityError`` if they are wrong. ``say`` shows progress."""
+        """Verify the table's data while no writes are running, and return a one-line summary.
+
+        Raises ``DataIntegrityError`` if the data are wrong. ``say`` receives progress messages.
+        """
         raise NotSupportedError(f"{type(self).__name__} has no check of its data")
 
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
-        """Lines about what ``load``, ``run`` or both would do, for ``--dry-run`` and ``explain``."""
+        """Return lines that describe what ``load``, ``run`` or both would do, for ``--dry-run`` and ``explain``."""
         return [f"workload {type(self).__name__} creates its operations in Python"]
 
     def explanation(self) -> Explanation | None:
-        """The sizes, the mix and the skew. If there are such figures, they are shown instead of ``dry_run``."""
+        """Return the data sizes, operation mix and key skew, if known. They are shown instead of the ``dry_run``
+        lines."""
         return None
 
     def with_seed(self, seed: int) -> Self:
-        """Return this workload with other random choices, so that the steps of a search do not repeat their keys."""
+        """Return this workload with a different seed, so that the steps of a capacity search do not repeat the same
+        keys."""
         return self
 
     def key(self, number: int) -> bytes:
@@ -148,50 +167,53 @@ class Workload(ABC):
         raise NotSupportedError(f"{type(self).__name__} has appends_from; define with_inserts_from")
 
     def loaded_operations(self) -> int:
-        """How many of this load generator's first records are loaded, up to the first one that may be missing."""
+        """Return how many records this shard has loaded without a gap, counting from its first record."""
         return 0
 
     def load_keys(self) -> Sequence[bytes]:
-        """An even sample of the keys that a load writes, without the table's name. ``--pre-split`` needs it."""
+        """Return a uniform sample of the keys that a load writes, without the table's name. ``--pre-split`` needs
+        it."""
         return ()
 
     def load_bytes(self) -> int:
-        """About how many bytes of keys and values the whole load writes; 0 if that is not known."""
+        """Estimate the bytes of keys and values that the whole load writes; 0 if unknown."""
         return 0
 
     def sets_ttl(self, phase: Phase) -> bool:
-        """Whether a phase is known to write with times to live of its own. A cluster without them is then refused."""
+        """Whether a phase is known to set TTLs on its writes. If so, a cluster without TTL support is rejected."""
         return False
 
     def _ycsbpy_for_load(self) -> Workload:
-        """The workload that loads the records which this one runs on."""
+        """Return the workload that loads the data for this workload."""
         return self
 
     def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
-        """The records in the successful operations so far, if the workload forms its own blocks."""
+        """Return the records written so far per load step, if the workload batches its records itself."""
         return {}
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
-        """Whether a load may repeat one of the ``own_calls`` after a transient error. Even a failed call may have
-        been applied in part."""
+        """Whether a load may retry a custom operation after a transient error. Even a failed call may have been partly
+        applied."""
         return False
 
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
-        """Give the values other bytes from now on, and change nothing else. At first, this seed is 0."""
+        """Reseed the contents of generated values, without affecting anything else. The initial seed is 0."""
 
     def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatements | None:
-        """The statements that the native engine can send instead of ``own_calls``. The driver need not be open."""
+        """Return SQL statements that the native engine can send instead of running ``own_calls``, if any. The driver
+        need not be open."""
         return None
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
-        """Read what the operations need from the database, before the clients of a phase connect on either path."""
+        """Fetch any data that the operations need, before a phase's clients connect in the native engine or in
+        Python."""
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        """Get ready for a phase, before its clock starts. Return whether this has connected the clients."""
+        """Prepare for a phase before timing starts. Return whether this method has connected the clients."""
         return False
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
-        """Raise what ``own_calls`` would, for a driver that need not be open."""
+        """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
 
 
 keep_old_names(__name__)

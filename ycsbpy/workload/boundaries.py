@@ -16,9 +16,9 @@ __all__ = ["SCATTER_S", "USUAL_STORES", "check_load_keys", "region_boundaries", 
 SCATTER_S = 60.0
 """How long a load waits until PD has distributed the Regions."""
 USUAL_STORES = 3
-"""For a cluster that cannot be asked."""
+"""The store count to assume when the cluster cannot be queried."""
 _PER_STORE = 4
-"""With a few Regions on each store, one more or less does not matter."""
+"""The minimum number of Regions per store. With several each, a difference of one hardly matters."""
 
 
 def check_load_keys(workload: Workload) -> None:
@@ -33,7 +33,7 @@ def suggested_regions(workload: Workload, stores: int) -> int:
 
 
 def regions_for_size(table_bytes: int, stores: int) -> int:
-    """Like ``suggested_regions``, for a table of this size."""
+    """Return how many Regions a table of this size would fill, but at least a few for each store."""
     size = -(-table_bytes // (EARLIER_REGION_MIB << 20))
     return min(MAX_PRE_SPLIT, max(size, _PER_STORE * stores))
 

@@ -28,14 +28,15 @@ if TYPE_CHECKING:
 __all__ = ["BALANCE", "ClosedEconomy", "balance_of"]
 
 BALANCE = 1000
-"""What each account has at the start."""
+"""The initial balance of each account."""
 
 _LARGEST = 100
 """The largest amount of a transfer."""
 
 
 class ClosedEconomy(CoreWorkload):
-    """Accounts are drawn like the records of the core workload. The balance is in the first field."""
+    """The bank transfer workload of YCSB+T. Accounts are chosen like the core workload's records, and the first field
+    holds the balance."""
 
     batches = False
     finds_all = True
@@ -68,8 +69,10 @@ class ClosedEconomy(CoreWorkload):
         self.own_calls(driver, Phase.RUN)
 
     def transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:
-        """The two accounts of a read-modify-write, and a function from their old rows to their new ones. The first
-        account pays, at most what it has."""
+        """Return the two account keys of a transfer, and a function that maps their old rows to the new ones.
+
+        The first account pays, up to its balance.
+        """
         draw = random.Random(self.seed + operation.number)  # noqa: S311  not for secrets
         other = draw.randrange(self.settings.recordcount - 1)
         amount = draw.randint(1, _LARGEST)
@@ -84,7 +87,7 @@ class ClosedEconomy(CoreWorkload):
 
 
 def balance_of(row: Row) -> int:
-    """The money in an account. Raises ``ValueError`` if the row has no balance."""
+    """Return an account's balance. Raises ``ValueError`` if the row has none."""
     text = next(iter(row.values()), b"")
     if not text.isdigit():
         raise ValueError("a record has no balance; load the table with -P closedeconomy")

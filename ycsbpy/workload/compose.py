@@ -1,10 +1,9 @@
-"""The parts of a workload as objects: distributions of keys and lengths, key names, fields and rows.
+"""Building blocks for workloads: key and length distributions, key names, fields and rows.
 
-Each can be used by itself, for a workload or a generator of one's own, and draws natively. Put together by ``compose``
-they are properties, so what is composed is checked, reported and repeatable as if it had been written into a file, and
-runs in the native engine: no Python is executed for an operation.
+Each part can be used alone in a custom workload or generator, and samples in native code. ``compose`` converts the
+parts to properties. The result is validated, reported and reproducible like a property file, and runs in the native
+engine with no Python code per operation.
 
-    import ycsbpy
     from ycsbpy.workload import compose as parts
 
     properties = parts.compose(
@@ -16,7 +15,7 @@ runs in the native engine: no Python is executed for an operation.
     )
     ycsbpy.load(properties=properties, recordcount=100_000, threadcount=64)
 
-What each law is, exactly: ``ext/common/generators/drawing.md``.
+``ext/common/generators/drawing.md`` defines each distribution exactly.
 """
 
 from __future__ import annotations
@@ -60,7 +59,7 @@ Properties = dict[str, object]
 
 @dataclass(frozen=True, slots=True)
 class Mix:
-    """How often each kind of operation comes, as shares of their sum."""
+    """The operation mix, as a relative weight for each kind of operation."""
 
     read: float = 0.0
     update: float = 0.0
@@ -70,7 +69,7 @@ class Mix:
     delete: float = 0.0
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this operation mix."""
         return {
             "readproportion": self.read,
             "updateproportion": self.update,
@@ -81,22 +80,25 @@ class Mix:
         }
 
 
-# ---- which record
+# ---- key distributions
 
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """A law by which records are asked for; use one of its kinds."""
+    """The base class of key distributions, which choose the record for each operation. ``law`` is the distribution's
+    name."""
 
     law: ClassVar[str]
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this key distribution."""
         return {"requestdistribution": self.law}
 
     def draw(self, records: int, seed: int, count: int) -> Iterator[int]:
-        """Draw ``count`` numbers of ``records`` records, from 0. Raises ``PropertyError`` for what is not possible and
-        ``ValueError`` where there are no records."""
+        """Sample ``count`` record numbers from 0 to ``records - 1``.
+
+        Raises ``PropertyError`` for invalid settings, and ``ValueError`` if there are no records.
+        """
         if records < 1:
             raise ValueError("there are no records to choose from")
         drawn = {"recordcount": records, "operationcount": count, "fieldlength": 1, "fieldcount": 1}
@@ -106,7 +108,7 @@ class Keys:
 
 @dataclass(frozen=True, slots=True)
 class UniformKeys(Keys):
-    """All records alike."""
+    """A key distribution in which all records are equally likely."""
 
     law: ClassVar[str] = "uniform"
 
@@ -116,49 +118,53 @@ class _ZipfKeys(Keys):
     exponent: float = YCSB_EXPONENT
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this key distribution."""
         other = {} if self.exponent == YCSB_EXPONENT else {"zipfian.exponent": self.exponent}
         return {"requestdistribution": self.law, **other}
 
 
 @dataclass(frozen=True, slots=True)
 class ZipfianKeys(_ZipfKeys):
-    """A popular few, scattered over the table: YCSB's law, or the exact one if ``exponent`` is not 0.99."""
+    """YCSB's Zipfian key distribution, with the hot records scattered over the table. An ``exponent`` other than 0.99
+    selects the exact Zipfian distribution."""
 
     law: ClassVar[str] = "zipfian"
 
 
 @dataclass(frozen=True, slots=True)
 class ExactZipfianKeys(_ZipfKeys):
-    """A popular few, scattered over the table, each record with a rank of its own (no two share one, as YCSB's do)."""
+    """An exact Zipfian key distribution, with the hot records scattered over the table. Unlike in YCSB, ranks map to
+    records one to one."""
 
     law: ClassVar[str] = "zipfian-exact"
 
 
 @dataclass(frozen=True, slots=True)
 class LatestKeys(_ZipfKeys):
-    """The newest records most often, by the exact Zipf law for as many as there are."""
+    """A key distribution that favours the newest records, using an exact Zipfian distribution over the current record
+    count."""
 
     law: ClassVar[str] = "latest"
 
 
 @dataclass(frozen=True, slots=True)
 class SequentialKeys(Keys):
-    """One record after the other."""
+    """A key distribution that visits the records in order."""
 
     law: ClassVar[str] = "sequential"
 
 
 @dataclass(frozen=True, slots=True)
 class HotspotKeys(Keys):
-    """A share ``operations`` of the operations goes to the share ``data`` of the records."""
+    """A key distribution with a hot set. ``data`` is the set's fraction of the records, and ``operations`` its fraction
+    of the operations."""
 
     law: ClassVar[str] = "hotspot"
     data: float = 0.2
     operations: float = 0.8
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this key distribution."""
         return {
             "requestdistribution": self.law,
             "hotspotdatafraction": self.data,
@@ -168,14 +174,15 @@ class HotspotKeys(Keys):
 
 @dataclass(frozen=True, slots=True)
 class ExponentialKeys(Keys):
-    """``percentile`` per cent of the operations go to the newest share ``fraction`` of the records."""
+    """An exponential key distribution: ``percentile`` per cent of the operations go to the newest ``fraction`` of the
+    records."""
 
     law: ClassVar[str] = "exponential"
     percentile: float = 95.0
     fraction: float = 0.8571428571
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this key distribution."""
         return {
             "requestdistribution": self.law,
             "exponential.percentile": self.percentile,
@@ -183,23 +190,24 @@ class ExponentialKeys(Keys):
         }
 
 
-# ---- how long
+# ---- length distributions
 
 
 @dataclass(frozen=True, slots=True)
 class Length:
-    """A law of lengths, of values in bytes or of scans in records; use one of its kinds."""
+    """The base class of length distributions, for values (in bytes) or scans (in records)."""
 
     def of_values(self) -> Properties:
-        """As properties of the length of values."""
+        """Return the YCSB properties that apply this distribution to value lengths."""
         raise NotImplementedError
 
     def of_scans(self) -> Properties:
-        """As properties of the length of scans. Raises ``ValueError`` where scans do not have this law."""
+        """Return the YCSB properties that apply this distribution to scan lengths. Raises ``ValueError`` if scans do
+        not support it."""
         raise ValueError(f"scans have no {type(self).__name__}")
 
     def draw(self, seed: int, count: int) -> Iterator[int]:
-        """Draw ``count`` lengths. Raises ``PropertyError`` for what is not possible."""
+        """Sample ``count`` lengths. Raises ``PropertyError`` for invalid settings."""
         workload = _workload(seed, {"recordcount": count, "fieldcount": 1, **self.of_values()})
         for number in range(count):
             values = workload.draw(Phase.LOAD, number).values
@@ -209,78 +217,85 @@ class Length:
 
 @dataclass(frozen=True, slots=True)
 class ConstantLength(Length):
-    """Always the same."""
+    """A fixed length for values or scans."""
 
     length: int
 
     def of_values(self) -> Properties:
-        """As properties of the length of values."""
+        """Return the YCSB properties that apply this distribution to value lengths."""
         return {"fieldlengthdistribution": "constant", "fieldlength": self.length}
 
     def of_scans(self) -> Properties:
-        """As properties of the length of scans."""
+        """Return the YCSB properties that apply this distribution to scan lengths."""
         return UniformLength(self.length, self.length).of_scans()
 
 
 @dataclass(frozen=True, slots=True)
 class UniformLength(Length):
-    """All lengths from ``least`` to ``most`` alike."""
+    """A uniform length distribution, from the minimum ``least`` to the maximum ``most``."""
 
     law: ClassVar[str] = "uniform"
     least: int
     most: int
 
     def of_values(self) -> Properties:
-        """As properties of the length of values."""
+        """Return the YCSB properties that apply this distribution to value lengths."""
         return {"fieldlengthdistribution": self.law, "minfieldlength": self.least, "fieldlength": self.most}
 
     def of_scans(self) -> Properties:
-        """As properties of the length of scans."""
+        """Return the YCSB properties that apply this distribution to scan lengths."""
         return {"scanlengthdistribution": self.law, "minscanlength": self.least, "maxscanlength": self.most}
 
 
 @dataclass(frozen=True, slots=True)
 class ZipfianLength(UniformLength):
-    """Short ones more often, by the exact Zipf law from ``least`` to ``most``."""
+    """An exact Zipfian length distribution from ``least`` to ``most``, which favours short lengths."""
 
     law: ClassVar[str] = "zipfian"
 
 
 @dataclass(frozen=True, slots=True)
 class HistogramLength(Length):
-    """As often as a file says: a first line ``BlockSize``, tab, bytes; then lines of bucket, tab, count."""
+    """A length distribution read from a YCSB histogram file.
+
+    The file is tab-separated. Its first line has ``BlockSize`` and a size in bytes, and each further line has a bucket
+    and a count.
+    """
 
     file: str
 
     def of_values(self) -> Properties:
-        """As properties of the length of values."""
+        """Return the YCSB properties that apply this distribution to value lengths."""
         return {"fieldlengthdistribution": "histogram", "fieldlengthhistogram": self.file}
 
 
-# ---- what they are
+# ---- key and record formats
 
 
 @dataclass(frozen=True, slots=True)
 class KeyNames:
-    """How a record's number becomes its key. ``order`` is ``hashed``, which spreads neighbours, or ``ordered``."""
+    """The format that turns a record number into a key. ``order`` is ``hashed``, which scatters consecutive records, or
+    ``ordered``."""
 
     prefix: str = "user"
     digits: int = 1
     order: str = "hashed"
 
     def key(self, number: int) -> bytes:
-        """The key of record ``number``. Raises ``ValueError`` for an order that there is not."""
+        """Return the key of record ``number``. Raises ``ValueError`` if ``order`` is invalid."""
         return key_name(number, prefix=self.prefix, zeropadding=self.digits, order=self.order)
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this key format."""
         return {"keyprefix": self.prefix, "zeropadding": self.digits, "insertorder": self.order}
 
 
 @dataclass(frozen=True, slots=True)
 class Fields:
-    """A record's fields: ``count`` of them, named by ``prefix`` and a number, with values of ``length``. ``checked``
-    values follow from key and field, so that reads can be checked."""
+    """The layout of a record: ``count`` fields, each named ``prefix`` plus a number, with value sizes from ``length``.
+
+    With ``checked``, values are derived from the key and the field name, so that reads can be verified.
+    """
 
     count: int = 10
     length: Length = field(default_factory=lambda: ConstantLength(100))
@@ -288,15 +303,15 @@ class Fields:
     checked: bool = False
 
     def names(self) -> list[str]:
-        """The names, in order."""
+        """Return the field names in order."""
         return [f"{self.prefix}{number}" for number in range(self.count)]
 
     def codec(self) -> RowCodec:
-        """Rows of these fields as TiKV keeps them, go-ycsb's encoding."""
+        """Return the codec that encodes these fields as a TiKV value, in go-ycsb's format."""
         return RowCodec(self.names())
 
     def properties(self) -> Properties:
-        """Return this workload as properties."""
+        """Return the YCSB properties for this record layout."""
         made = {"fieldcount": self.count, "fieldnameprefix": self.prefix, "dataintegrity": self.checked}
         return {**made, **self.length.of_values()}
 
@@ -309,9 +324,9 @@ def compose(
     fields: Fields | None = None,
     scans: Length | None = None,
 ) -> Properties:
-    """The properties of a workload of these parts, for ``load`` and ``run``; what is left out is YCSB's default.
+    """Combine the parts of a workload into properties for ``load`` and ``run``. Omitted parts get YCSB's defaults.
 
-    Raises ``PropertyError`` for values that are none, and ``ValueError`` for scans of a law that they do not have.
+    Raises ``PropertyError`` for invalid values, and ``ValueError`` for a length distribution that scans do not support.
     """
     made = mix.properties()
     for part in (keys, names, fields):

@@ -26,11 +26,12 @@ if TYPE_CHECKING:
 __all__ = ["CoreWorkload"]
 
 _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
-"""For code that runs for each operation: CPython 3.11 calls a function to look up a member of an enum."""
+"""Enum members cached for the hot path, because CPython 3.11 calls a function for each lookup."""
 _WRITER_BITS = 32
 _READ_ABSENT = "READ_ABSENT"
 _DONE_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
-"""If a subclass overrides one of these, the settings no longer say what it does."""
+"""The methods that the native engine bypasses. If a subclass overrides one, the settings no longer describe the
+workload."""
 _SAMPLE_KEYS = 100_000
 _SAMPLE_ROWS = 1000
 _SAMPLE_BYTES = 1 << 24
@@ -72,13 +73,14 @@ class CoreWorkload(Workload):
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
         self._ycsbpy_value_seed = 0
         self._ycsbpy_left_out = Gaps()
-        """The records that a run does not use, although the settings name them."""
+        """Records within the configured range that a run skips."""
         self._ycsbpy_numbering = _numbering(settings, seed, 0)
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
         self._ycsbpy_results = InsertResults(self._source, self._ycsbpy_numbering)
 
     def _ycsbpy_copy(self, seed: int, first_insert: int) -> Self:
-        """A copy that draws its operations from the beginning, and shares the results of inserts."""
+        """Return a copy that generates operations from the start, and shares this workload's record of insert
+        results."""
         other, left_out = copy(self), self._ycsbpy_left_out
         arguments = self.settings.source_arguments()
         arguments["insertcount"] -= left_out.size
@@ -92,7 +94,7 @@ class CoreWorkload(Workload):
     def _use(self, source: OperationSource) -> Self:
         self._source, self._draw = source, source.draw
         self.native_source = source if self._follows_settings else None
-        if self._ycsbpy_value_seed:  # a clone has that of its original
+        if self._ycsbpy_value_seed:  # a cloned source keeps its original's seed
             source.seed_values(self._ycsbpy_value_seed)
         return self
 
@@ -192,33 +194,34 @@ class CoreWorkload(Workload):
 
 
 def records_of(workload: CoreWorkload) -> range:
-    """The numbers of the records that a workload begins with."""
+    """Return the range of record numbers that a workload starts with."""
     return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
 
 
 def next_to_delete(workload: CoreWorkload) -> int:
-    """The record that the next delete gets, of the workload or of its newest copy."""
+    """Return the number of the record that the next delete removes, according to the workload's newest copy."""
     return insert_results(workload).source.oldest
 
 
 def insert_results(workload: CoreWorkload) -> InsertResults:
-    """What the workload and its copies know about inserts that were not acknowledged."""
+    """Return the tracker of unacknowledged inserts, which a workload shares with its copies."""
     return workload._ycsbpy_results  # noqa: SLF001
 
 
 def known_gaps(workload: Workload) -> Gaps:
-    """The records that are in doubt, by the table's notes and by the workload's own inserts."""
+    """Return the records that may be missing, according to the table's metadata and the workload's unacknowledged
+    inserts."""
     return insert_results(workload).all_gaps() if isinstance(workload, CoreWorkload) else Gaps()
 
 
 def begin_with_gaps(workload: CoreWorkload, gaps: Gaps, end: int) -> None:
-    """Tell a workload the gaps of its table, and the number after the last record that was acknowledged."""
+    """Reset a workload's insert tracking to the table's stored state: its possibly missing records, and ``end``, one
+    past the last acknowledged record."""
     insert_results(workload).restart(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 
 
 def on_records(workload: CoreWorkload, records: range, left_out: Gaps) -> CoreWorkload:
-    """Return a workload that takes these records for the loaded ones, except those ``left_out``, and inserts after
-    them."""
+    """Return a copy of the workload that runs on ``records``, skips ``left_out``, and inserts after the range."""
     other = copy(workload)
     other._ycsbpy_left_out = left_out.within(records)  # noqa: SLF001
     end = max(records.stop, workload.settings.recordcount)

@@ -1,6 +1,6 @@
-"""What a workload would do, found by drawing some of it: no database is touched.
+"""Estimates a workload's data size, operation mix and key skew by sampling it, without a database.
 
-Operation *i* is a function of the seed and *i*, so what is drawn here is what a run with that seed does first.
+Operation *i* is a function of the seed and *i*, so the sample equals the first operations of a run with that seed.
 """
 
 from __future__ import annotations
@@ -22,15 +22,18 @@ DRAWN = 10_000
 HOT = 10
 MIB = 1 << 20
 _MOST_BYTES, _PER_FIELD = 2048 * MIB, 500
-"""Fewer operations are drawn if their records are large. A field takes as long as some hundred bytes."""
+"""The byte budget that shrinks the sample when records are large, and the per-field overhead that counts against it."""
 REGION_MIB = 256
-"""TiKV's ``coprocessor.region-split-size`` since 8.3; before, 96."""
+"""TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
 EARLIER_REGION_MIB = 96
 
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """Sizes are in bytes and of one replica, as sent: stores compress. Shares are of what was drawn, 0 to 1."""
+    """A workload's data sizes, operation mix and key skew, estimated from a sample of ``drawn`` operations.
+
+    Sizes are uncompressed bytes for one replica. Shares are fractions of the sample, from 0 to 1.
+    """
 
     records: int
     key_example: str
@@ -45,15 +48,15 @@ class Explanation:
 
     @property
     def total_bytes(self) -> int:
-        """Of all records, once."""
+        """The size of all records, for one replica."""
         return round(self.records * (self.key_bytes + self.row_bytes))
 
     def regions(self, region_mib: int = REGION_MIB) -> int:
-        """How many Regions the records fill, at the least, when each is split at that size."""
+        """Return the minimum number of Regions that the records fill, at the given split size."""
         return max(1, -(-self.total_bytes // (region_mib * MIB)))
 
     def to_json(self) -> dict[str, Any]:
-        """Everything."""
+        """Return all fields, the total size and the Region counts as a JSON object."""
         return {
             **asdict(self),
             "total_bytes": self.total_bytes,
@@ -69,7 +72,7 @@ class _Drawn(Protocol):
 
 
 def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
-    """Draw the first operations of a load and of a run and say what they are."""
+    """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
     drawn = min(drawn, max(10, _MOST_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames))))
     source = workload.source.clone()
@@ -89,7 +92,7 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
         operation = source.draw(DOMAIN_RUN, number)
         kinds[OpKind(operation.kind).name] += 1
         if operation.kind == OpKind.INSERT:
-            source.acknowledge(operation.key_number, ok=True)  # what is asked for later may depend on it
+            source.acknowledge(operation.key_number, ok=True)  # later reads may choose this record
         else:
             asked[operation.key] += 1
         if operation.kind == OpKind.SCAN:

@@ -1,5 +1,5 @@
-"""Sets of record numbers whose inserts were not acknowledged. Such a record is in doubt: it may be missing, and that
-is no loss."""
+"""Ranges of record numbers whose inserts were not acknowledged. These records may be missing without indicating data
+loss."""
 
 from __future__ import annotations
 
@@ -15,8 +15,11 @@ __all__ = ["Gap", "Gaps"]
 
 
 class Gap(NamedTuple):
-    """The records from ``start`` to before ``stop``, of which ``most_missing`` may be missing. If it ``is_exact``, no
-    insert of them was acknowledged. Otherwise only reading them tells which are in doubt."""
+    """A range ``[start, stop)`` of record numbers, of which up to ``most_missing`` may be missing from the table.
+
+    If ``is_exact``, no insert in the range was acknowledged. Otherwise the records must be read to find the missing
+    ones.
+    """
 
     start: int
     stop: int
@@ -25,7 +28,7 @@ class Gap(NamedTuple):
 
     @classmethod
     def of(cls, records: range, *, is_exact: bool = True) -> Gap:
-        """The gap in which each of these records may be missing."""
+        """Create a gap in which every record of the range may be missing."""
         return cls(records.start, records.stop, len(records), is_exact)
 
     @property
@@ -33,7 +36,7 @@ class Gap(NamedTuple):
         return range(self.start, self.stop)
 
     def join(self, later: Gap) -> Gap:
-        """One gap for this one, one that does not begin before it, and the records between them."""
+        """Merge this gap with a later one, including the records between them."""
         stop = max(self.stop, later.stop)
         most_missing = min(self.most_missing + later.most_missing, stop - self.start)
         return Gap(self.start, stop, most_missing, self.is_exact and later.is_exact and later.start <= self.stop)
@@ -41,7 +44,7 @@ class Gap(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Gaps:
-    """Gaps in the order of their records. They do not overlap."""
+    """A sorted set of non-overlapping ranges of records that may be missing."""
 
     gaps: tuple[Gap, ...] = ()
 
@@ -73,7 +76,7 @@ class Gaps:
         return Gaps(tuple(gap for gap in self if gap.is_exact))
 
     def within(self, records: range) -> Gaps:
-        """The parts of the gaps that lie among these records."""
+        """Return the gaps clipped to a range of records."""
         parts = []
         for gap in self:
             start, stop = max(gap.start, records.start), min(gap.stop, records.stop)
@@ -87,11 +90,11 @@ class Gaps:
         return self.within(range(records.start)) | self.within(range(records.stop, MAX_COUNT))
 
     def count_outside(self, records: range) -> int:
-        """How many of these records are in no gap."""
+        """Count the records of a range that are outside all gaps."""
         return len(records) - self.within(records).size
 
     def record_after(self, start: int, count: int) -> int:
-        """The record that is reached from ``start`` by passing ``count`` records that are in no gap. It is in none."""
+        """Advance ``count`` records from ``start``, skipping all gaps, and return that record's number."""
         record = start + count
         for gap in self:
             if gap.start > record:
@@ -100,7 +103,8 @@ class Gaps:
         return record
 
     def at_most(self, count: int) -> Gaps:
-        """No more than ``count`` gaps: the nearest ones are joined, and keep how many records may be missing."""
+        """Reduce the set to at most ``count`` gaps by merging the closest ones. The count of possibly missing records
+        is preserved."""
         gaps = self.gaps
         if len(gaps) <= count:
             return self
@@ -116,5 +120,5 @@ class Gaps:
 
 
 def _belong_together(gap: Gap, later: Gap) -> bool:
-    """An exact gap is not joined with a neighbour that has to be read."""
+    """Whether two gaps should be merged: they overlap, or they are adjacent and both exact."""
     return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)

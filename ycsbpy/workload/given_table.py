@@ -1,7 +1,7 @@
-"""Makes a user's workload use the table that the user names with ``--table``, ``-p`` or an argument.
+"""Applies the table name from ``--table``, ``-p`` or an argument to a custom workload.
 
-The workload's attribute ``table`` is changed, because its own methods read it too. A property file changes only the
-table of a workload that has none of its own: such files serve many workloads, and a program must keep finding its data.
+The workload's ``table`` attribute is overwritten, because its methods read it too. A property file overrides the table
+only if the workload declares none: such files are shared by many workloads, and a program must keep finding its data.
 """
 
 from __future__ import annotations
@@ -24,23 +24,24 @@ if TYPE_CHECKING:
 __all__ = ["borrowed_workload", "keep_given_table", "table_warnings", "with_default_table", "workload_of_class"]
 
 _GIVEN = "_ycsbpy_given_table"
-"""The attribute of a workload whose table was changed. It has the new table."""
+"""The name of the attribute that stores the table override on a workload."""
 
 
 @dataclass(slots=True)
 class _Loan:
-    """A program's workload while calls of the library use it."""
+    """The original table of a user's workload object, and the number of API calls that are using the object."""
 
     own_table: str
     calls: int = 0
 
 
 _loans: dict[int, _Loan] = {}
-"""By the ``id`` of the workload."""
+"""The workload objects currently used by API calls, keyed by ``id()``."""
 
 
 def workload_of_class(kind: type[Workload], config: Config, seed: int) -> Workload:
-    """Create a workload that uses the given table, unless its ``from_config`` makes its table from that name."""
+    """Instantiate a workload class with the configured table, unless its ``from_config`` already derives a table from
+    that name."""
     workload = kind.from_config(config, seed)
     table = _table_for(workload.table, config)
     if table != workload.table and not _reads_property(kind, workload.table, config, seed):
@@ -50,8 +51,10 @@ def workload_of_class(kind: type[Workload], config: Config, seed: int) -> Worklo
 
 @contextmanager
 def borrowed_workload(workload: Workload, config: Config) -> Iterator[None]:
-    """Let a program's object use the given table while the block runs. Raises ``UsageError`` if another call uses the
-    object on another table."""
+    """Temporarily point a user's workload object at the configured table.
+
+    Raises ``UsageError`` if a concurrent call is using the object with another table.
+    """
     loan = _loans.get(id(workload)) or _Loan(workload.table)
     table = _table_for(loan.own_table, config)
     if table != workload.table and not _has_read_only_table(workload):
@@ -72,14 +75,15 @@ def borrowed_workload(workload: Workload, config: Config) -> Iterator[None]:
 
 
 def keep_given_table(original: Workload, copy: Workload) -> Workload:
-    """Return a copy that a workload has made of itself, with the table that the original was given."""
+    """Apply a workload's table override to its copy, and return the copy."""
     if (table := getattr(original, _GIVEN, None)) is not None:
         _change_table(copy, table)
     return copy
 
 
 def with_default_table(config: Config, table: str, where: str) -> Config:
-    """Return properties with another table, which replaces a workload's own only if the user has replaced that."""
+    """Return the configuration with ``table`` as the default. It overrides a workload's declared table only if the user
+    set a table explicitly."""
     changed = config.with_value("table", table, where)
     if _is_explicit(config):
         return changed
@@ -87,7 +91,7 @@ def with_default_table(config: Config, table: str, where: str) -> Config:
 
 
 def table_warnings(workload: Workload, config: Config) -> list[str]:
-    """A line if the workload uses another table than the user has set."""
+    """Return a warning if the workload ignores the table that the user set."""
     if not config.was_set("table") or workload.table == config.text("table"):
         return []
     reason = f"{type(workload).__name__} uses its own, {printable(workload.table)}"
@@ -114,7 +118,7 @@ def _table_for(own_table: str, config: Config) -> str:
 
 
 def _reads_property(kind: type[Workload], table: str, config: Config, seed: int) -> bool:
-    """Whether the class has made ``table`` from the property, such as by adding a suffix."""
+    """Whether the workload class derives its table from the ``table`` property, for example by adding a suffix."""
     if getattr_static(kind, "from_config") is vars(Workload)["from_config"]:
         return False
     try:
@@ -124,7 +128,7 @@ def _reads_property(kind: type[Workload], table: str, config: Config, seed: int)
 
 
 def _change_table(workload: Workload, table: str) -> None:
-    """A table that cannot be set stays, and ``table_warnings`` says so."""
+    """Override a workload's table. A read-only attribute stays unchanged, which ``table_warnings`` reports."""
     with suppress(AttributeError):
-        object.__setattr__(workload, "table", table)  # also of a frozen dataclass
+        object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
         vars(workload)[_GIVEN] = table

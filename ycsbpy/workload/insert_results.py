@@ -1,4 +1,4 @@
-"""Follows which inserts of a run the database has acknowledged, on the engine and in Python alike."""
+"""Tracks which of a run's inserts the database has acknowledged, in both the native engine and Python."""
 
 from __future__ import annotations
 
@@ -14,11 +14,12 @@ if TYPE_CHECKING:
 __all__ = ["MOST_GAPS", "InsertResults", "Numbering"]
 
 MOST_GAPS = 300
-"""So many gaps fit into a note about a table. A run with more joins the nearest ones."""
+"""The maximum number of ranges of possibly missing records in a table's metadata. Beyond it, the closest ranges are
+merged."""
 
 
 class Numbering(NamedTuple):
-    """The arguments of ``OperationSource`` that decide which records the inserts of a load generator get."""
+    """The ``OperationSource`` arguments that determine the record numbers of a shard's inserts."""
 
     firstinsert: int
     seed: int
@@ -30,34 +31,37 @@ class Numbering(NamedTuple):
 
 
 class InsertResults:
-    """The gaps of a table, as far as a job knows them. A workload shares this object with its copies, such as those
-    for the steps of a search. Only the newest copy inserts."""
+    """Tracks the records that may be missing because their inserts were not acknowledged.
+
+    A workload shares this object with its copies, such as those for the steps of a capacity search. Only the newest
+    copy inserts.
+    """
 
     def __init__(self, source: OperationSource, numbering: Numbering) -> None:
         self.earlier = Gaps()
-        """The gaps that earlier runs have noted."""
+        """The unacknowledged inserts that earlier runs recorded."""
         self.end = 0
-        """The number after the last record that is known to have been acknowledged."""
+        """One past the highest record number that is known to be acknowledged."""
         self._of_other_sources = Gaps()
         self._start(source, numbering)
 
     def _start(self, source: OperationSource, numbering: Numbering) -> None:
         self.source, self.numbering = source, numbering
         self.settled = 0
-        """The inserts of ``source`` whose results are known, counted from its first one."""
+        """The number of leading inserts from ``source`` whose results are known."""
         self._covered = range(0)
-        """The records from the first to the last of these inserts."""
+        """The range of record numbers spanned by the inserts whose results are known."""
         self._failed = Gaps()
 
     def follow(self, source: OperationSource, numbering: Numbering) -> None:
-        """Keep the results of the present source, and go on with another one."""
+        """Switch to a new operation source, keeping the insert results of the current one."""
         self.update()
         self._of_other_sources = (self.own_gaps() | self._in_flight()).at_most(MOST_GAPS)
         self.earlier = self.without_rewritten(self.earlier)
         self._start(source, numbering)
 
     def restart(self, source: OperationSource, numbering: Numbering, earlier: Gaps, end: int) -> None:
-        """Forget the results of another job with the same workload, and begin with what the table's notes say."""
+        """Discard the insert results of any previous job, and start from the state in the table's metadata."""
         self.earlier, self.end, self._of_other_sources = earlier, end, Gaps()
         self._start(source, numbering)
 
@@ -75,26 +79,27 @@ class InsertResults:
         self.settled, self._covered = settled, range(self.numbering.firstinsert, self.record_of(settled - 1) + 1)
 
     def give_up_before(self, end: int) -> None:
-        """Note that the present source inserts nothing more, although other shards have come up to ``end``."""
+        """Mark this shard's unsent inserts below ``end`` as missing, because it has stopped while other shards reached
+        ``end``."""
         self.update()
         first = self.source.inserted
         unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_of(first)))
         self._failed = (self._failed | Gaps.of(map(Gap.of, unsent)).within(range(end))).at_most(MOST_GAPS)
 
     def record_of(self, insert: int) -> int:
-        """The record of an insert of the present source."""
+        """Return the record number of the current source's n-th insert."""
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def without_rewritten(self, gaps: Gaps) -> Gaps:
-        """Older gaps, without the records that the present source has tried to insert again."""
+        """Remove from older gaps the records that the current source has tried to insert again."""
         return gaps.without(self._covered)
 
     def own_gaps(self) -> Gaps:
-        """The inserts of this job that had ended without an acknowledgement at the last ``update``."""
+        """Return the records whose inserts in this job ended unacknowledged, as of the last ``update``."""
         return self.without_rewritten(self._of_other_sources) | self._failed
 
     def all_gaps(self) -> Gaps:
-        """All records that are in doubt now."""
+        """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
         self.update()
         return self.without_rewritten(self.earlier) | self.own_gaps() | self._in_flight()
 

@@ -24,7 +24,7 @@ _LOOK_EVERY_S = 0.1
 
 
 class _Turn:
-    """One write, or reads that follow each other."""
+    """An entry in a key's queue: one write, or consecutive reads that may run concurrently."""
 
     __slots__ = ("has_begun", "key", "next", "operations", "reads", "waiters")
 
@@ -36,27 +36,27 @@ class _Turn:
 
 
 class KeyOrder:
-    """A queue for each key on which clients have an operation."""
+    """Preserves the order of operations on each key across concurrent clients, with one queue per active key."""
 
     def __init__(self) -> None:
         self.last: dict[bytes, _Turn] = {}
         self.waits = 0
-        """How many operations could have begun, but had to wait."""
+        """The number of operations that had to wait for an earlier operation on the same key."""
 
     def place(self) -> Place:
-        """The place of one more client."""
+        """Create the handle through which one client joins the per-key queues."""
         return Place(self)
 
 
 class Place:
-    """Where one client is in the queues. Threads call ``take`` and ``leave`` under a common lock."""
+    """One client's position in the per-key queues. Threads must call ``take`` and ``leave`` under a shared lock."""
 
     def __init__(self, order: KeyOrder) -> None:
         self._order = order
         self._turn: _Turn | None = None
 
     def take(self, operation: Operation) -> None:
-        """End the client's last operation, and queue this one. Clients call this in the order of the operations."""
+        """Release the client's previous operation, and enqueue the next one. Must be called in operation order."""
         self.leave()
         key, reads, last = operation.key, operation.kind in _READS, self._order.last
         before = last.get(key)
@@ -69,7 +69,7 @@ class Place:
             before.next = self._turn
 
     def leave(self) -> None:
-        """End the client's last operation, whether it ran or not."""
+        """Remove the client's operation from its key's queue, whether it ran or not, and wake any successors."""
         turn, self._turn = self._turn, None
         if turn is None:
             return
@@ -85,16 +85,17 @@ class Place:
 
     @property
     def must_wait(self) -> bool:
-        """Whether earlier operations on the key are not over."""
+        """Whether earlier operations on the same key are still unfinished."""
         return self._turn is not None and not self._turn.has_begun
 
     async def wait(self) -> None:
-        """Wait for them, if ``must_wait``."""
+        """Wait until earlier operations on the same key have finished. Call this only if ``must_wait``."""
         self._wake_by((begun := asyncio.Event()).set)
         await begun.wait()
 
     def block(self, stopped: threading.Event) -> None:
-        """The same for a thread. It also ends when the phase is ``stopped``, because a call may block for ever."""
+        """Block the thread until earlier operations on the same key have finished, or until ``stopped`` is set, since
+        they may hang."""
         self._wake_by((begun := threading.Event()).set)
         while self.must_wait and not stopped.is_set():
             begun.wait(_LOOK_EVERY_S)

@@ -1,7 +1,7 @@
-"""Hides those attributes of a user's workload that only have the name of a later member of ``Workload``.
+"""Keeps old plugins working when one of their attributes collides with a member added to ``Workload`` later.
 
-Commands read the members of a workload in many places. So one with such a namesake gets a stand-in, which passes on
-all other members, and has the default for that one. See ``ycsbpy.plugin_members``.
+Commands read a workload's members in many places. A workload with a name collision is therefore wrapped in a proxy,
+which returns the default for the colliding member and forwards all others. See ``ycsbpy.plugin_members``.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["settings_of", "without_namesakes"]
 
 _FIRST = {"table", "warnings", "batches", "checks", "draw", "draw_as", "completed", "check", "for_thread"}
-"""The members of the first release."""
+"""The members that ``Workload`` had in the first release."""
 _VALUES: Mapping[str, Any] = {
     **dict.fromkeys(("finds_all", "needs_load", "blind_updates", "describes_table", "checks_table"), Integral),
     "appends_from": Integral,
@@ -40,13 +40,14 @@ _ANSWERS: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""The methods that each job calls, with their arguments and the type of their answer."""
+"""The ``Workload`` methods that every job calls, each with test arguments and its expected return type."""
 _COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 
 
 def without_namesakes(workload: Workload) -> Workload:
-    """Return the workload itself, unless it needs a stand-in."""
+    """Return the workload, wrapped in a proxy if any of its attributes accidentally share a name with a ``Workload``
+    member."""
     if _is_ours(type(workload)):
         return workload
     own = {name for name in _MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
@@ -59,7 +60,7 @@ def without_namesakes(workload: Workload) -> Workload:
 
 
 def settings_of(workload: Workload) -> WorkloadSettings | None:
-    """Those of a built-in workload, or of one that is made like it."""
+    """Return a workload's ``settings`` attribute if it is a ``WorkloadSettings``, or else ``None``."""
     if not has_value(workload, "settings", WorkloadSettings):
         return None
     settings: WorkloadSettings = workload.settings  # type: ignore[attr-defined]

@@ -33,26 +33,28 @@ COMMAND_LINE = ("-p", "--vary")
 
 
 class ConfigWithWorkload(Config, ABC):
-    """A configuration that brings its workload along, instead of naming it."""
+    """A configuration that contains its workload's definition, such as a scenario, instead of naming a class."""
 
     @abstractmethod
     def make_workload(self, seed: int) -> Workload: ...
 
     @abstractmethod
     def table_properties(self) -> Sequence[str]:
-        """Its own properties that determine what a load writes."""
+        """Return the workload's parameters that determine what a load writes."""
 
     @abstractmethod
     def schema_properties(self) -> Sequence[str]:
-        """Those of ``table_properties`` that shape only the tables, and not the records."""
+        """Return the workload's parameters that affect only the schema, and not the records."""
 
     @abstractmethod
     def added_table_properties(self) -> Mapping[str, str]:
-        """Those of ``table_properties`` that earlier releases did not have, with the values that load as they did."""
+        """Return the load parameters that earlier releases lacked, with the values that reproduce those releases'
+        data."""
 
     @abstractmethod
     def subset_properties(self) -> Collection[str]:
-        """Its own properties for which a run may have a lower value than the load."""
+        """Return the workload's parameters that may be lower in a run than in the load, such as a number of
+        warehouses."""
 
     @abstractmethod
     def check_drop(self) -> None:
@@ -60,16 +62,19 @@ class ConfigWithWorkload(Config, ABC):
 
     @abstractmethod
     def parameter_roles(self) -> Mapping[str, list[str]]:
-        """The ``load_parameters`` that determine the records, and the ``unused_parameters`` that cannot affect a run.
-        Reports store both, so that only comparable runs are ranked."""
+        """Return the ``load_parameters``, which determine the records, and the ``unused_parameters``, which cannot
+        affect a run.
+
+        Reports store both, so that only comparable runs are ranked.
+        """
 
     @abstractmethod
     def for_command(self, command: Command) -> Config:
-        """The configuration with the defaults that depend on the command."""
+        """Return the configuration with the defaults for ``load`` or ``run`` applied."""
 
 
 def workload_names() -> list[str]:
-    """Return the names for the ``workload`` property, without those of other tools."""
+    """Return the values accepted by the ``workload`` property, excluding YCSB's Java class names."""
     return ["core", CLOSED_ECONOMY, *sorted(point.name for point in entry_points(group=GROUP))]
 
 
@@ -92,8 +97,11 @@ def make_workload(config: Config, seed: int) -> Workload:
 
 @contextmanager
 def _current_folder() -> Iterator[None]:
-    """Also import modules from the current folder, after the installed ones. This is only for workloads that are named
-    on the command line: a property file from elsewhere must not run code from the current folder."""
+    """Temporarily append the working directory to ``sys.path``.
+
+    Use this only for workloads named on the command line: a property file from elsewhere must not run code from the
+    working directory.
+    """
     folder = str(Path.cwd())
     sys.path.append(folder)
     try:

@@ -1,4 +1,4 @@
-"""Traces: the operations of a workload, written without a database and run again later."""
+"""Exports a workload's operations as a trace, without a database, and replays traces."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _MOST_SKIPPED = 100_000_000
 _MOST_SKIPPED_BYTES = 10**12
 _SAY_TIMES = 20
 _WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
-_LOAD = Phase.LOAD  # Python 3.11 needs long to find a member of an enumeration
+_LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
 _NOISE_BYTES = 2**22
 _PRINTABLE = bytes(0x20 + byte % 64 for byte in range(256))
 _STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
@@ -49,11 +49,12 @@ def traced(
     say: Callable[[str], None] = lambda _: None,
     record_bytes: int = 0,
 ) -> Iterator[str]:
-    """Return operations ``first`` to ``first + count - 1`` of a phase, one line each. ``due_ns`` says when an operation
-    is due, if the phase has a schedule.
+    """Yield operations ``first`` to ``first + count - 1`` of a phase as trace lines. ``due_ns`` gives their due times,
+    if the phase has a schedule.
 
-    Inserts get their keys in order. So if the workload inserts records, all earlier operations are drawn too, and the
-    workload cannot be used again. Raises ``UsageError`` if that would take minutes, for records of ``record_bytes``.
+    Inserts get their keys in order. So if the workload inserts records, all earlier operations are generated too, and
+    the workload cannot be used again. Raises ``UsageError`` if that would take minutes, for records of
+    ``record_bytes``.
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
@@ -73,8 +74,11 @@ def traced(
 
 
 class ReplayWorkload(Workload):
-    """Repeats the operations of a trace. After the last one, it begins again. Where the trace has only the size of a
-    value, the first field gets so many random bytes. With a ``stream``, the store has only the beginning."""
+    """Replays the operations of a trace in a loop.
+
+    If the trace has only a value's size, the first field gets that many random bytes. With a ``stream``, ``store``
+    holds only the start of the trace.
+    """
 
     key_order: KeyOrder
 
@@ -87,7 +91,7 @@ class ReplayWorkload(Workload):
         stream: TraceStream | None = None,
         as_text: bool = False,
     ) -> None:
-        """With ``as_text``, the random bytes are printable, for databases that hold only text."""
+        """Prepare the replay. ``as_text`` makes generated values printable, for databases that store only text."""
         self.table = config.text("table")
         self.key_order = KeyOrder()
         self._store, self._operations, self._count = store, store.operations(), store.count
@@ -101,7 +105,7 @@ class ReplayWorkload(Workload):
         self._ycsbpy_value_seed = 0
 
     def plan_preload(self, *, keep_misses: bool) -> int:
-        """Let a load write the records that the trace expects to exist. Return their number."""
+        """Set up the load phase to write the records that the trace expects to exist, and return their number."""
         self._needed, size, without_size = self._store.needed_keys(keep_misses=keep_misses)
         self._load_bytes = size + without_size * len(self._fields) * self._field_length
         return len(self._needed)
@@ -159,10 +163,11 @@ class ReplayWorkload(Workload):
 
 
 class TraceWorkload(ReplayWorkload):
-    """The operations of a file, for ``ycsbpy.run``. Only ``ycsbpy.replay`` also keeps their times and TTLs."""
+    """A workload that replays a trace file with ``ycsbpy.run``. To keep the recorded times and TTLs, use
+    ``ycsbpy.replay``."""
 
     def __init__(self, path: Path, table: str) -> None:
-        """Raises ``UsageError`` if the file cannot be read or is not a trace."""
+        """Read the trace. Raises ``UsageError`` if the file cannot be read or is not a trace."""
         store = TraceStore()
         weakref.finalize(self, store.close)
         with closing(TraceReader(path, table)) as reader:
@@ -177,6 +182,6 @@ class TraceWorkload(ReplayWorkload):
 
     @property
     def times(self) -> list[float]:
-        """When each operation was due, in seconds; empty if the trace does not say it."""
+        """The recorded time of each operation in seconds; empty if the trace has no timestamps."""
         times = self._store.times()
         return [] if times[0] is None else [times[place] for place in range(self._count)]

@@ -1,10 +1,11 @@
-"""Keeps the operations of a trace in a temporary SQLite file, so that its length does not change the memory needed.
+"""Stores the operations of a trace in a temporary SQLite file, so that memory use is independent of its length.
 
-A trace is read before its replay begins. So a wrong line is found before anything is sent, parsing delays no operation,
-and a trace from a pipe can be sorted, preloaded and repeated. The file has no name, and is gone when the process ends.
+A trace is read before its replay begins. So an invalid line is found before anything is sent, parsing delays no
+operation, and a trace from a pipe can be sorted, preloaded and repeated. The file has no name, and is gone when the
+process ends.
 
-A row of SQLite costs more than parsing a line, so each row holds a block of operations. Only sorting and planning a
-preload need a row for each operation, and make those rows for themselves.
+An SQLite row costs more than parsing a line, so each row holds a block of operations. Only sorting and planning a
+preload need one row per operation, and they build a temporary table for that.
 """
 
 from __future__ import annotations
@@ -30,13 +31,14 @@ _BLOCK_BYTES = 2**17
 
 
 class TraceStore:
-    """Operations in order. Call ``close`` at the end. Raises ``RunError`` if there is no room for them."""
+    """A trace's operations, stored in order in a temporary file. Call ``close`` when done. Raises ``RunError`` if the
+    disk is full."""
 
     def __init__(self) -> None:
         self._file = _TemporaryFile()
         self._times, self._operations = Rows(self._file), Rows(self._file)
         self.size = self.largest = self.misses = 0
-        """The bytes of all values and of the largest, and the reads recorded as misses."""
+        """The total bytes of all values, the bytes of the largest value, and the number of reads recorded as misses."""
         self.kinds: set[int] = set()
         self.kinds_with_ttl: set[int] = set()
         self._longest_key = self._largest_size = 0
@@ -62,11 +64,11 @@ class TraceStore:
             self._largest_size = max([self._largest_size, *filter(None, sizes)])
 
     def longest(self) -> tuple[int, int]:
-        """The bytes of the longest key, and of the longest value of which the trace has only the size."""
+        """Return the maximum key length and the maximum recorded value ``size``, in bytes."""
         return self._longest_key, self._largest_size
 
     def sort(self) -> None:
-        """Sort by time. An operation is never due before one on its key that stands above it."""
+        """Sort the operations by time, but keep the file order of operations on the same key."""
         with self._table_of_operations():
             self._times.clear()
             self._operations.clear()
@@ -78,24 +80,26 @@ class TraceStore:
             self.fill(map(Request._make, in_order))
 
     def spread(self) -> None:
-        """Spread the operations of each second evenly over it. They must be sorted."""
+        """Spread operations with whole-second timestamps evenly within their second. The trace must be sorted."""
         recorded, self._times = self._times, Rows(self._file)
         seconds = ((second, sum(1 for _ in operations)) for second, operations in groupby(recorded))
         self._times.extend(second + place / count for second, count in seconds for place in range(count))
         recorded.clear()
 
     def operations(self) -> Rows:
-        """The members of each ``Request`` after its time."""
+        """Return the operations as ``(kind, key, size, ttl, details)`` rows."""
         return self._operations
 
     def times(self) -> Rows:
-        """The time of each operation."""
+        """Return the timestamp of each operation."""
         return self._times
 
     def needed_keys(self, *, keep_misses: bool) -> tuple[Rows, int, int]:
-        """The keys that are used before an insert of them, in the order of their first use, each with the size of its
-        value or None. Also the sum of those sizes and of the keys' lengths, and the number of keys without a size.
-        ``keep_misses`` leaves out keys whose first read found nothing."""
+        """Find the keys to preload, which the trace uses before inserting them.
+
+        Returns ``(key, value size or None)`` rows in order of first use, the total bytes of those keys and values, and
+        the number of keys without a size. ``keep_misses`` excludes keys whose first read was a miss.
+        """
         with self._table_of_operations(with_details=False):
             self._file.query(
                 "CREATE TABLE needed AS SELECT key, CASE WHEN size > 0 THEN size WHEN largest > 0 THEN largest "
@@ -112,12 +116,12 @@ class TraceStore:
         return needed, int(size), len(needed) - sized
 
     def close(self) -> None:
-        """Remove the file."""
+        """Close and delete the temporary file."""
         self._file.close()
 
     @contextmanager
     def _table_of_operations(self, *, with_details: bool = True) -> Iterator[None]:
-        """Provide the table ``trace``, with a row for each operation."""
+        """Provide a temporary SQLite table named ``trace``, with one row per operation."""
         self._file.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
         rows = (
             (at, kind, key, size, ttl, details if with_details else None)
@@ -129,7 +133,7 @@ class TraceStore:
 
 
 def _blocks(requests: Iterable[Request]) -> Iterator[list[Request]]:
-    """The requests in blocks that are small in memory, also if their values are large."""
+    """Group trace operations into blocks that are bounded by both count and bytes."""
     block: list[Request] = []
     size = 0
     for request in requests:
@@ -144,17 +148,17 @@ def _blocks(requests: Iterable[Request]) -> Iterator[list[Request]]:
 
 
 class Rows:
-    """A list in the temporary file, of anything that ``marshal`` can write. One block of it is in memory, so reading is
-    quick if the places rise. Any thread may read."""
+    """A disk-backed list of values that ``marshal`` can serialize. One block is cached, so sequential reads are fast.
+    Any thread may read."""
 
     def __init__(self, file: _TemporaryFile) -> None:
         self._file, self._table = file, file.new_table("first INTEGER PRIMARY KEY, block BLOB")
         self._count = 0
         self._in_memory: tuple[int, Sequence[Any]] = (0, ())
-        """The place at which the last block that was read begins, and that block. They change together."""
+        """The start index and the rows of the cached block, in one tuple so that they are replaced atomically."""
 
     def append_block(self, block: list[Any] | tuple[Any, ...]) -> None:
-        """Append some rows, which are later read together."""
+        """Append rows as one block, which is stored and read as a unit."""
         data = marshal.dumps(block, 2)  # later versions look for objects that occur twice, which takes time
         self._file.query(f"INSERT INTO {self._table} VALUES (?, ?)", self._count, data)  # noqa: S608
         self._count += len(block)
@@ -166,7 +170,7 @@ class Rows:
             self.append_block(block)
 
     def clear(self) -> None:
-        """Remove all rows, so that their room can be used again."""
+        """Remove all rows, so that their disk space can be reused."""
         self._file.query(f"DELETE FROM {self._table}")  # noqa: S608
         self._count, self._in_memory = 0, (0, ())
 
@@ -193,7 +197,7 @@ class Rows:
 
 
 class _TemporaryFile:
-    """An SQLite database for any thread. Write ``?`` for each value: early CPython 3.12 warns about ``?1``."""
+    """A thread-safe temporary SQLite database. Use ``?`` placeholders: early CPython 3.12 warns about ``?1``."""
 
     def __init__(self) -> None:
         self._database = sqlite3.connect("", check_same_thread=False)
@@ -213,7 +217,7 @@ class _TemporaryFile:
             return self._database.execute(statement, values).fetchall()
 
     def rows(self, selection: str) -> Iterator[Any]:
-        """The rows of a long result, one after the other."""
+        """Run a query and yield its rows one at a time."""
         with self._access():
             yield from self._database.execute(selection)
 
@@ -223,7 +227,7 @@ class _TemporaryFile:
             self._database.executemany(statement, rows)
 
     def close(self) -> None:
-        """Remove the file."""
+        """Close and delete the temporary database."""
         with self._lock:
             self._database.close()
 

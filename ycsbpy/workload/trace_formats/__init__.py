@@ -1,1 +1,1 @@
-"""The formats of traces, one module each. ``reader`` recognises them."""
+"""Parsers for trace files, one module per format. ``reader`` detects the format."""

@@ -1,4 +1,5 @@
-"""What the database ``basic`` of YCSB and go-ycsb prints: a line for each operation, between other output."""
+"""Parses the output of the ``basic`` database of YCSB and go-ycsb, which prints one line per operation amid other
+text."""
 
 from __future__ import annotations
 
@@ -37,12 +38,12 @@ _LONGEST_FIELD = 1024 + 9
 
 
 def is_basic_db(line: str) -> bool:
-    """Whether the line begins like an operation."""
+    """Whether a line starts like an operation printed by YCSB's ``basic`` database."""
     return _BEGINNING.match(line) is not None
 
 
 class BasicDb(LineFormat):
-    """Reads such output, which is to be replayed on ``table``."""
+    """Parses the output of YCSB's ``basic`` database, for replay on ``table``."""
 
     name = "output of YCSB's basic database"
 
@@ -89,8 +90,12 @@ def _values(kind: str, text: str) -> dict[str, bytes]:
 
 @lru_cache(maxsize=256)
 def _beginning_of_fields(first_field: str) -> re.Pattern[str] | None:
-    """What begins each field of a line; None if ``first_field`` is no name. YCSB's values contain spaces, brackets and
-    equals signs. So if the first field has a number, only the same name with a number begins another one."""
+    """Return a regex that matches the start of each ``name=value`` pair, or ``None`` if ``first_field`` is not a valid
+    name.
+
+    YCSB's values contain spaces, brackets and equals signs. So if the first field's name ends in a number, only that
+    same prefix with a number starts a new field.
+    """
     if not first_field or (first := _FIELD.fullmatch(first_field)) is None:
         return None
     name = f"{re.escape(first[1])}[0-9]+" if first[2] else r"[\w.-]+"

@@ -49,11 +49,11 @@ _MOST_REPEATS = 1_000_000
 _MOST_REMEMBERED, _LONGEST_REMEMBERED = 4096, 32
 _Number = TypeVar("_Number")
 _PADDING = b"."
-"""Fills a key to its recorded size. With CacheLib's zeros, the keys 1 and 10 would become the same."""
+"""The byte that pads a key to its recorded size. With CacheLib's zero padding, the keys 1 and 10 would collide."""
 
 
 def csv_format(line: str) -> CacheCsv | None:
-    """The format of a file that begins with this line; None if it is neither a header nor a row of such a trace."""
+    """Detect a CSV trace format from a header or first row, and return its parser; ``None`` if it is not recognised."""
     for separator in ",;\t|":
         cells = _cells(line, separator)
         words = [cell.strip().lower() for cell in cells]
@@ -69,7 +69,7 @@ def csv_format(line: str) -> CacheCsv | None:
 
 
 class CacheCsv(LineFormat):
-    """Reads rows with these columns."""
+    """Parses a Twitter or CacheLib CSV trace with the given columns."""
 
     has_whole_seconds = True
 
@@ -133,7 +133,7 @@ class CacheCsv(LineFormat):
 
 
 class _Column(dict[str, _Number]):
-    """Gives the number that a cell of one column means. Traces repeat their numbers, so recent ones are remembered."""
+    """Parses the numbers of one CSV column on lookup, and caches them because traces repeat their values."""
 
     __slots__ = ("_parse", "place")
 
@@ -164,7 +164,8 @@ def _unexpected(column: str, cell: str, expected: str) -> ValueError:
 
 
 def _spelled_otherwise(text: str) -> int:
-    """A whole number as spreadsheets write it, such as ``1.0E+01``; -1 for anything else. ``1.000`` is ambiguous."""
+    """Parse an integer in a spreadsheet's scientific notation, such as ``1.0E+01``. Return -1 for anything else,
+    including the ambiguous ``1.000``."""
     with suppress(ValueError):
         if "e" in text.lower() and (number := float(text)).is_integer():
             return int(number)

@@ -1,8 +1,8 @@
-"""Our own format of traces: one JSON object on each line.
+r"""Reads and writes ycsbpy's trace format, which has one JSON object per line.
 
-Each line that ycsbpy writes has the version, so any selection of lines is a trace again. Texts are UTF-8, and
-``\\udc80`` to ``\\udcff`` stand for other bytes. Version 1 wrote each byte as one character; its lines are ASCII and
-have a ``number``, which tells them from people's own lines.
+Each line that ycsbpy writes includes the format version, so any subset of the lines is a valid trace. Strings are
+UTF-8, and ``\\udc80`` to ``\\udcff`` stand for other bytes. Version 1 wrote each byte as one character; its lines are
+ASCII and have a ``number``, which distinguishes them from hand-written lines.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _VALUES = 'an object with strings, such as {"field0": "x"}'
 
 
 def line_of(operation: Operation, due_ns: int | None) -> str:
-    """The line of an operation."""
+    """Format an operation as one JSON line of a trace."""
     line: dict[str, Any] = {"number": operation.number, "kind": OpKind(operation.kind).name.lower()}
     if due_ns is not None:
         line["at"] = due_ns / NS_PER_SECOND
@@ -58,7 +58,7 @@ def line_of(operation: Operation, due_ns: int | None) -> str:
 
 
 class OwnFormat(LineFormat):
-    """Reads lines of JSON. ``file`` is the name in messages."""
+    """Parses a trace in JSON Lines format. ``file`` is the file's name for error messages."""
 
     name = "JSON lines"
 

@@ -34,13 +34,15 @@ _EXPECTED = (
 
 
 def files_of(trace: FilePath | Sequence[FilePath]) -> list[FilePath]:
-    """The parts of a trace, which may be a single file."""
+    """Normalize a trace's path or paths to a list."""
     return [trace] if isinstance(trace, str | os.PathLike) else list(trace)
 
 
 class TraceReader:
-    """The operations of some files, one after the other, which can be read once. Each file has its own format. Raises
-    ``UsageError`` with the line that is wrong."""
+    """Reads the operations of one or more trace files in a single pass. Each file's format is detected separately.
+
+    Raises ``UsageError`` with the location of an invalid line.
+    """
 
     def __init__(self, trace: FilePath | Sequence[FilePath], table: str) -> None:
         paths = files_of(trace)
@@ -51,7 +53,7 @@ class TraceReader:
         if len(paths) > 1:
             self.name += f" and {counted(len(paths) - 1, 'more file')}"
         self.first_unordered = ""
-        """The first line whose time is before that of the line above it; empty if there is none so far."""
+        """The location of the first out-of-order timestamp; empty if there is none so far."""
         self.is_at_end = False
         self._files: list[_TraceFile] = []
         for path in paths[1:]:  # a run with a limit may reach them late, or never
@@ -77,16 +79,16 @@ class TraceReader:
 
     @property
     def format_name(self) -> str:
-        """What the lines so far were."""
+        """The names of the trace formats detected so far."""
         return " and ".join(dict.fromkeys(form.name for file in self._files for form in file.formats))
 
     @property
     def has_whole_seconds(self) -> bool:
-        """See ``LineFormat``."""
+        """Whether all timestamps so far were truncated to whole seconds."""
         return all(form.has_whole_seconds for file in self._files for form in file.formats)
 
     def warnings(self) -> list[str]:
-        """What the lines so far contained that is not replayed."""
+        """Return warnings about the content read so far that will not be replayed."""
         lines = []
         for file in self._files:
             lines += [line + self._of(file) for form in file.formats for line in form.warnings()]
@@ -104,7 +106,7 @@ class TraceReader:
 
 
 class _TraceFile:
-    """One file. If it was joined from several ones, each header of CSV says what the following rows mean."""
+    """Reads one trace file. In concatenated CSV files, each header defines the columns of the rows after it."""
 
     def __init__(self, path: FilePath, table: str) -> None:
         self.name = file_name(path)
@@ -113,7 +115,7 @@ class _TraceFile:
         self.is_empty = True
 
     def __iter__(self) -> Iterator[tuple[int, Sequence[Request]]]:
-        """The lines that have operations, with their numbers."""
+        """Yield the line number and the operations of each line that has any."""
         if not self.formats:
             return
         parse = self.formats[0].requests
@@ -136,8 +138,11 @@ class _TraceFile:
         self._lines.close()
 
     def _recognised(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
-        """The format if there are any lines, and those that it has to read again. Only a header and YCSB's
-        operations may follow other text; otherwise the first line is a damaged one."""
+        """Detect the file's format. Return a list with its parser (empty for an empty file), and the consumed lines to
+        parse again.
+
+        Only a CSV header or YCSB's operations may follow other text; otherwise the first line is invalid.
+        """
         other: list[tuple[int, str]] = []
         size = 0
         for count, (number, line) in enumerate(self._lines):
@@ -160,18 +165,20 @@ class _TraceFile:
 
 
 class TraceStream:
-    """The operations of files, read while they are replayed. After the last one, it begins again. A wrong line counts
-    as the end, so that the run keeps its figures; ``error`` then says what was wrong."""
+    """Streams the operations of trace files during a replay, restarting at the end.
+
+    An invalid line is treated as the end, so that the run keeps its measurements. ``error`` then has the message.
+    """
 
     def __init__(self, paths: Sequence[FilePath], table: str) -> None:
         self._paths, self._table = paths, table
         self._requests, self._next = self._repeated(), 0
         self.error = ""
         self.before_error = 0
-        """The number of operations above the wrong line."""
+        """The number of operations before the invalid line."""
 
     def request(self, number: int) -> Request:
-        """The operation at a place. This is quick if the places rise."""
+        """Return the operation at an index. Access is fast as long as the indexes increase."""
         if number < self._next:
             self.close()
             self._requests, self._next = self._repeated(), 0

@@ -1,4 +1,4 @@
-"""What all formats of traces are read into."""
+"""The parsed form of a trace operation, and the base class of trace parsers."""
 
 from __future__ import annotations
 
@@ -35,53 +35,53 @@ Details = tuple[list[str] | None, dict[str, bytes] | None, int]
 
 
 class Request(NamedTuple):
-    """An operation as a trace has it."""
+    """One operation parsed from a trace."""
 
     at: float | None
     kind: int
     key: bytes
     size: int | None = None
-    """The bytes of the value, if the trace has only that. A read of 0 bytes found nothing."""
+    """The value's size in bytes, if the trace has no contents. For a read, 0 means a miss."""
     ttl: int = 0
     details: bytes | None = None
-    """See ``packed``."""
+    """The fields, values and scan length, serialized by ``packed``."""
 
 
 class LineFormat(ABC):
-    """Reads the lines of one trace."""
+    """The base class of parsers for line-based trace formats."""
 
     name: str
     has_whole_seconds = False
-    """Whether times were cut to seconds, so that operations with the same time did not arrive together."""
+    """Whether timestamps were truncated to seconds, so that equal times do not mean simultaneous arrival."""
 
     @abstractmethod
     def requests(self, line: str, number: int) -> Sequence[Request]:
-        """The operations of a line. Raises ``ValueError`` with the form that was expected."""
+        """Parse the operations on one line. Raises ``ValueError`` that describes the expected syntax."""
 
     def warnings(self) -> list[str]:
-        """What the lines so far contained that is not replayed."""
+        """Return warnings about the content parsed so far that will not be replayed."""
         return []
 
 
 def packed(details: Details) -> bytes:
-    """The details of a request as one value for the store."""
+    """Serialize an operation's fields, values and scan length for the trace store."""
     return marshal.dumps(details, 2)  # later versions look for objects that occur twice, which takes time
 
 
 def unpacked(data: bytes) -> Details:
-    """The reverse of ``packed``."""
+    """Deserialize an operation's fields, values and scan length."""
     details: Details = marshal.loads(data)  # noqa: S302  this process has packed them
     return details
 
 
 def checked_key(key: bytes) -> bytes:
-    """Raises ``ValueError`` if the key is too long."""
+    """Return the key, or raise ``ValueError`` if it is too long."""
     if len(key) > MAX_KEY_BYTES:
         raise ValueError(f"the key has {len(key):,} bytes; the limit is {MAX_KEY_BYTES:,}")
     return key
 
 
 def listed(names: Iterable[str]) -> str:
-    """Some names from a file, for a message."""
+    """Format names as a truncated, comma-separated list for a message."""
     shown = [printable(name, 40) for name in names]
     return ", ".join(shown[:MOST_LISTED]) + ", …" * (len(shown) > MOST_LISTED)
