@@ -201,7 +201,7 @@ def average(values: Sequence[float]) -> Estimate:
 
 
 class _Blocks:
-    """A run's latencies, divided into consecutive time blocks that are treated as independent samples."""
+    """A run's latencies, divided into consecutive time segments that are treated as independent samples."""
 
     def __init__(self, blocks: Sequence[Sequence[Counts]], percentile_ns: Callable[[float], int]) -> None:
         self._blocks = [block for block in blocks if any(window.total for window in block)]
@@ -240,7 +240,7 @@ class _Blocks:
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
 
     def _wander(self) -> float:
-        """Return the standard deviation of the log median between blocks. Whole runs are expected to vary as much."""
+        """Return the standard deviation of the log median between segments. Whole runs are expected to vary as much."""
         if not self._are_enough:
             return UNSTEADY / 2
         shares = (part / total for part, total in zip(self._below(50), self._totals, strict=True))
