@@ -1,1 +1,1 @@
-"""Finds out what limited a phase, from the figures of the client and the metrics of the stores."""
+"""Finds the bottleneck of a benchmark phase from client and server metrics."""

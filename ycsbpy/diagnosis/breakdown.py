@@ -1,7 +1,7 @@
-"""Divides the mean latency of each kind of operation into parts. Only sums and means are used, because they add up.
+"""Breaks down the mean latency of each operation type into components. Uses only sums and means, because they add up.
 
-The client's clock gives the whole. The stages in the stores come from the answers if these have time details, and
-otherwise from the stores' metrics. Metrics that contradict the client are not used; their time stays unexplained.
+The client measures the total. The stages inside TiKV stores come from the time details in responses, or else from the
+stores' metrics. Metrics that contradict the client are ignored, and their time stays unexplained.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ __all__ = ["breakdown_of", "breakdowns", "stages_of_request"]
 Parts = dict[str, float]
 
 _TOLERANCE = 1.25
-"""The metrics do not cover exactly the time of the phase, so their means may exceed the client's by this factor."""
+"""The factor by which a mean from store metrics may exceed the client's, because the two cover different periods."""
 _BUFFERED_S = 1.2
-"""A thread of TiKV publishes its samples once a second while it works, and keeps them while it is idle."""
+"""The delay before TiKV's metrics include a sample. A busy thread publishes once a second; an idle one does not."""
 _ENDINGS = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
 _USUAL = {
     "READ": ["get"],
@@ -43,7 +43,7 @@ _USUAL = {
 
 
 def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
-    """One for each kind of operation, or one for all if it is not known which kind sent which requests."""
+    """Compute a latency breakdown per operation type, or a combined one if requests cannot be attributed to types."""
     series = {name: _series(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done}
     if not series:
         return ()
@@ -73,7 +73,7 @@ def _with_network(whole: Breakdown, all_round_trips_ns: float) -> Breakdown:
 
 
 def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
-    """That of one kind of operation. If only all kinds together are ``known``, the time of its calls is not divided."""
+    """Return the latency breakdown of one operation type. If it is not in ``known``, its call time stays undivided."""
     if found := next((each for each in known if each.operation == name), None):
         return found
     whole = _breakdown(name, _series(summary, name), {}, {}, _outside_of_calls(summary, name))
@@ -85,7 +85,7 @@ def _series(summary: Summary, name: str) -> list[Series]:
 
 
 def _outside_of_calls(summary: Summary, name: str) -> Parts:
-    """The time that a scenario has spent by itself, and in pauses after conflicts."""
+    """Return the time that a scenario spent in its own code, and in backoff after conflicts."""
     counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
     return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
 
@@ -112,7 +112,7 @@ def _breakdown(
 
 
 def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> Parts:
-    """The stages of a mean request according to the time details of its answers; empty without them."""
+    """Return the mean time per store stage from the time details in TiKV's responses. Empty without such details."""
     answers = sums.get(f"{kind}.detailed")
     if not answers:
         return {}
@@ -123,11 +123,11 @@ def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> 
     parts["read"] -= parts["block_read"]
     # The scheduler's clock runs until the write is applied.
     parts["scheduler"] -= commit + sum(parts[stage] for stage in ("throttle", "raft_queue", "apply_queue", "apply"))
-    # The answers are a sample, which a single slow one can make longer than the mean request.
+    # The detailed responses are a sample, whose mean a single slow response can push above the true mean.
     sampled_ns = sums.get(f"{kind}.detailed_ns", 0)
     weight = max(answers, sums[f"{kind}.count"] * sampled_ns / (sums.get(f"{kind}.ns") or 1))
     parts = _scaled(_filled(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / weight)
-    # If the read pool has a queue, TiKV merges gets, and their answers tell neither the waiting nor the reading.
+    # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
     untold = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
     untold["read"] -= parts.get("block_read", 0)
     unexplained = parts.pop("store_rest", 0)
@@ -135,7 +135,7 @@ def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> 
 
 
 def stages_of_request(kind: str, stores: Sequence[Store], used: Collection[str]) -> Parts:
-    """The stages of a mean request according to the metrics."""
+    """Return the mean time that one request type spends in each store stage, according to the stores' metrics."""
     rate = sum(store.rate(f"{kind}.count") for store in stores)
     return added(
         _scaled(
@@ -150,7 +150,7 @@ def _stages(kind: str, store: Store, used: Collection[str]) -> Parts:
     calls = sum(store.count(each) for each in (READS if kind in READS else WRITES) if each in used)
 
     def mean(timer: str) -> float:
-        """0 if a stage took longer than the calls, which shows that it has the samples of other ones."""
+        """Return a timer's mean, or 0 if it exceeds the request's mean and so must include other requests."""
         return store.mean_ns(timer) if store.mean_ns(timer) <= _TOLERANCE * store.mean_ns(kind) else 0.0
 
     def per_call(timer: str) -> float:
@@ -168,7 +168,7 @@ def _stages(kind: str, store: Store, used: Collection[str]) -> Parts:
 
 
 def _is_current(store: Store, used: Collection[str]) -> bool:
-    """Whether a store has timed no more calls than it received. Otherwise it has samples of an earlier load."""
+    """Return whether a store's timers are free of samples from an earlier run: no more calls timed than received."""
     received = store.figures.get("requests", 0.0) + _BUFFERED_S * store.rate("requests")
     return not received or sum(map(store.count, used)) <= received + 20
 
@@ -178,7 +178,7 @@ def _are_usual(names: Collection[str]) -> bool:
 
 
 def _estimated(summary: Summary, stores: Sequence[Store], names: Collection[str]) -> dict[str, Parts]:
-    """The requests of each kind of operation, for drivers that do not count them."""
+    """Estimate the TiKV requests that each operation type sent, for drivers that do not count them."""
     seen = {kind: sum(store.rate(f"{kind}.count") for store in stores) * summary.seconds for kind in (*READS, *WRITES)}
     if not _are_usual(names):
         return {name: {f"{kind}.count": count for kind, count in seen.items()} for name in names}
@@ -205,11 +205,11 @@ def _scaled(parts: Mapping[str, float], factor: float) -> Parts:
 
 
 def _within(parts: Mapping[str, float], whole: float) -> Parts:
-    """The parts, made smaller if they exceed the whole."""
+    """Scale the parts down so that their sum does not exceed ``whole``."""
     return _scaled(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
 def _filled(parts: Mapping[str, float], whole: float, rest: str) -> Parts:
-    """The parts, with what they leave of the whole added to the part ``rest``."""
+    """Make the parts add up to ``whole``: scale them down, or add the remainder to the part named ``rest``."""
     fitted = _within(parts, whole)
     return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

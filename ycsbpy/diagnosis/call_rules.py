@@ -1,4 +1,4 @@
-"""The rules that need only what the client knows about its calls. They apply to every database."""
+"""Diagnosis rules that need only the client's call statistics, and so apply to every database."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ __all__ = ["MANY_BYTES", "large_results", "round_trips", "slow_network"]
 
 _MOST_OF_IT = 0.5
 _MANY_CALLS = 20
-"""Of one kind, in one operation."""
+"""The number of similar calls per operation from which round trips are reported."""
 _MANY_DIFFERENT_CALLS = 100
 _AT_ONCE = 1.5
-"""Calls whose times add up to this multiple of their operation's time did not wait for each other."""
+"""Calls count as concurrent if their total time exceeds this multiple of the operation's time."""
 _MANY_ROWS, MANY_BYTES = 500, 100_000
-"""In one call or its answer."""
+"""The row count and size from which one request or response counts as large."""
 _ROW_NS, _BYTE_NS = 10_000, 50
-"""About the most that reading, sending and decoding take, in the operation that has waited least for a core."""
+"""Rough upper bounds for reading, sending and decoding one row or byte, without waiting for a CPU."""
 _AT_ONCE_ON_KEYS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
 def slow_network(run: Figures, operation: Breakdown, round_trip_ns: float) -> Blame | None:
-    """The server is far away."""
+    """Detect a long network round trip to the server."""
     if round_trip_ns < FAR_NS:
         return None
     trips = max(1, round(operation.of("network") / round_trip_ns))
@@ -45,14 +45,14 @@ def slow_network(run: Figures, operation: Breakdown, round_trip_ns: float) -> Bl
 
 
 def round_trips(run: Figures, calls: Sequence[Call]) -> Blame | None:
-    """An operation makes many calls, one after the other."""
-    if run.summary.phase == "load":  # an operation is a block of records
+    """Detect an operation that makes many sequential calls."""
+    if run.summary.phase == "load":  # an operation is a batch of records
         return None
     for call in calls:
         counts = run.summary.calls.get(call.operation)
         if counts is None:
             continue
-        all_calls = counts.calls / call.operations  # a pipeline is one
+        all_calls = counts.calls / call.operations  # a pipeline counts as one call
         together = [each for each in run.calls if each.operation == call.operation]
         if all_calls < _MANY_CALLS or sum(each.counts.sum_ns for each in together) > _AT_ONCE * call.operation_ns:
             continue
@@ -81,12 +81,14 @@ def _fewer(call: Call) -> str:
 
 
 def large_results(run: Figures, calls: Sequence[Call], record_bytes: int = 0) -> Blame | None:
-    """An operation receives or sends so much that this can explain the time of its dearest call. ``record_bytes`` is
-    the size of a built-in workload's records."""
+    """Detect requests or responses large enough to explain the time of an operation's most expensive call.
+
+    ``record_bytes`` is the record size of a built-in workload.
+    """
     for call in calls:
         of_records = CallCounts(bytes_read=record_bytes * call.operations)
         counts = run.summary.calls.get(call.operation, of_records)
-        written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole blocks
+        written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
         has_many_rows = rows >= _MANY_ROWS * call.counts.count
         if call.share < _MOST_OF_IT or not (has_many_rows or size >= MANY_BYTES * call.counts.count):

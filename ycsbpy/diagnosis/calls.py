@@ -1,4 +1,4 @@
-"""The statements, commands and calls on keys of a phase, each with its part of its operation's time."""
+"""Attributes each operation's time to the SQL statements, commands and key-value calls that it made."""
 
 from __future__ import annotations
 
@@ -31,10 +31,12 @@ _SHORT_TEXT = 40
 
 
 class Call(NamedTuple):
-    """All calls with one text in one kind of operation. An operation that is no scenario's is one call without a text.
+    """The aggregated timings of one statement or command within one operation type.
 
-    ``ns`` is their part of the ``operation_ns`` that all ``operations`` of this kind took. It is less than the sum of
-    their times if calls ran at once. ``texts`` are the statements of a group on numbered tables, or only ``text``."""
+    ``ns`` is the statement's part of ``operation_ns``, the total time of all ``operations`` of this type. It is less
+    than the sum of the calls' durations if they overlapped. ``texts`` lists the statements of a group on numbered
+    tables, or only ``text``. Outside scenarios, a whole operation counts as one call with an empty text.
+    """
 
     operation: str
     text: str
@@ -63,16 +65,16 @@ class Call(NamedTuple):
 
     @property
     def is_on_documents(self) -> bool:
-        """Whether it is a command of MongoDB."""
+        """Whether the call is a MongoDB command."""
         return _ON_DOCUMENTS.match(self.text) is not None
 
     def takes_lock(self, kind: Activity) -> bool:
-        """Whether the text shows that the statement locks a table or the whole server."""
+        """Return whether the statement's text shows that it takes a table lock or global lock of this kind."""
         return kind in _TAKING and _TAKING[kind].match(self.text) is not None
 
     @property
     def name(self) -> str:
-        """How a finding refers to it."""
+        """A short label for the statement in diagnostic messages."""
         if not self.text:
             return self.operation
         if self.text == OTHER_STATEMENTS:
@@ -85,8 +87,11 @@ class Call(NamedTuple):
 
 
 class Blame(NamedTuple):
-    """A finding, and the call that causes it. ``server_share`` is the part of the server's time that the call takes,
-    if the finding rests on that. ``operation`` is the kind whose time it explains, if it is about one."""
+    """A diagnosed bottleneck, with the statement that causes it.
+
+    ``server_share`` is the statement's fraction of the server's time, if the finding is based on that. ``operation`` is
+    the affected operation type, if the finding concerns only one.
+    """
 
     finding: Finding
     call: Call | None = None
@@ -95,7 +100,7 @@ class Blame(NamedTuple):
 
 
 def calls_of(summary: Summary) -> list[Call]:
-    """The calls of all operations, the one with the most time first."""
+    """Return the timings of all statements in a phase, sorted by descending total time."""
     calls = [call for name in summary.by_kind for call in _calls_in(summary, name)]
     return sorted(calls, key=lambda call: -call.ns)
 
@@ -111,7 +116,7 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
         yield Call(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
     named, groups = grouped(timed_calls(counts)), groups_of(timed_calls(counts))
-    if OTHER_STATEMENTS in named:  # rare texts are like the others, and have their names only because they came first
+    if OTHER_STATEMENTS in named:  # merge rare statements, which are listed only because they came first
         for text in [text for text, each in named.items() if each.count < count / 20 and text != OTHER_STATEMENTS]:
             named[OTHER_STATEMENTS] += named.pop(text)
     waited_ns = max(0, all_ns - counts.own_ns - counts.paused_ns)
@@ -126,13 +131,13 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
 
 
 def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collection[str]) -> Subject | None:
-    """The call that a diagnosis begins with: that of its first finding, or else the dearest one of these operations."""
+    """Choose the statement that heads a diagnosis: the blamed one, or else the most expensive in ``operations``."""
     if blame is not None and blame.call is not None:
         call, server_share = blame.call, blame.server_share
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if call is None or call.share < _LEAST_NAMED_SHARE or NOTES in call.text:  # the user cannot change those
+        if call is None or call.share < _LEAST_NAMED_SHARE or NOTES in call.text:  # skip metadata queries
             return None
     if call.text in ("", OTHER_STATEMENTS):
         return None

@@ -1,4 +1,4 @@
-"""The words and limits of the findings that any database can have."""
+"""Messages and thresholds that the diagnosis rules of all databases share."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ __all__ = [
 ]
 
 NOTABLE = 0.25
-"""A cause must explain this share of the time of one kind of operation."""
+"""The minimum fraction of an operation type's time that a cause must explain to be reported."""
 FEWER_WRITERS = "Spread the writes over more keys, or use fewer clients"
-"""The advice for conflicts and locks, if it is proven that our clients meet on few keys."""
+"""The advice for conflicts and locks when the benchmark's clients are known to contend for a few keys."""
 FAR_NS = 2_000_000
-"""A round trip within one data centre takes less."""
+"""The round-trip time from which the network counts as slow. A round trip within one data centre takes less."""
 _FEW_REQUESTS = 20
 
 
 def suspects(*causes: str, test: str) -> str:
-    """The advice if the evidence leaves several causes open. ``test`` says how to tell them apart."""
+    """Format advice that lists several possible causes. ``test`` explains how to distinguish them."""
     *others, last = causes
     return f"Usual suspects: {', '.join(others)}, or {last}. {test}"
 
@@ -46,13 +46,16 @@ MEETING_OR_OTHERS = suspects(
 
 
 def share_text(time: Time) -> str:
-    """``90% of UPDATE's time``"""
+    """Format a fraction of latency, such as ``90% of UPDATE's time``."""
     whose = "the" if time.operation == TOTAL else f"{time.operation}'s"
     return f"{min(1.0, time.share):.0%} of {whose} time"
 
 
 def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "") -> Finding:
-    """``where`` follows the time of a sync, and ``setting`` names the place of the log."""
+    """Build the finding for slow log syncs.
+
+    ``where`` is appended to the sync duration. ``setting`` is the server setting for the log's location.
+    """
     takes = f"{duration(sync_ns)} {where}".strip()
     evidence = f"syncing the {log} takes {takes}, and explains {share_text(time)}"
     advice = f"Put the {log} on a faster disk"
@@ -62,7 +65,8 @@ def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "
 
 
 def misses_in_cache(title: str, unit: str, missed: float, time: Time | None, setting: str) -> Finding:
-    """``missed`` is the share of the blocks or pages. ``time`` is ``None`` if the server does not time them."""
+    """Build the finding for cache misses. ``missed`` is the miss ratio; ``time`` is ``None`` if misses are not
+    timed."""
     facts = [] if time is None else [f"reading {unit} from disk explains {share_text(time)}"]
     if missed:
         facts.append(f"{missed:.0%} of the {unit} are not in the cache")
@@ -71,7 +75,10 @@ def misses_in_cache(title: str, unit: str, missed: float, time: Time | None, set
 
 
 def other_clients(others: float, received: float, what: str, of_ns: float) -> Finding | None:
-    """A finding if many of the requests of a second are not ours. They cause their share of ``of_ns``."""
+    """Return a finding if much of the server's request rate comes from other clients.
+
+    The finding attributes a proportional part of ``of_ns`` to those clients.
+    """
     if others < max(_FEW_REQUESTS, NOTABLE * received):
         return None
     evidence = f"at least {others:,.0f} of the {received:,.0f} {what} are not ours"

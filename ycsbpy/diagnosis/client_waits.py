@@ -1,7 +1,7 @@
-"""Finds the time in which answers waited for a thread of the client, or that thread for a core.
+"""Estimates how long responses waited for a client thread, and how long that thread waited for a CPU.
 
-No clock sees this wait, so it is estimated from how busy the thread was. It is only taken from time that nothing else
-explains.
+These waits cannot be timed directly, so they are derived from the thread's utilisation. They are taken only from
+latency that is otherwise unexplained.
 """
 
 from __future__ import annotations
@@ -26,27 +26,27 @@ _LONG_OWN_NS = 1_000_000
 
 
 def with_parts(whole: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
-    """The breakdown with these parts added or changed, in the order of ``PARTS``."""
+    """Return a latency breakdown with these components added or replaced, in the order of ``PARTS``."""
     parts = {**whole.parts_ns, **parts_ns}
     return replace(whole, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
 
 
 def load_of(summary: Summary) -> ClientLoad:
-    """The load of the busiest thread. Clients with a thread each share one interpreter, which then counts as one."""
+    """Return the CPU load of the busiest client thread. Python threads that share an interpreter count as one."""
     processes = max(1, len(summary.load_generators))
     cpu = min(1.0, summary.cpu_ns / max(1, summary.elapsed_ns) / processes)
     return summary.client_load or ClientLoad(processes, cpu, 0.0)
 
 
 def is_shipped_model(summary: Summary) -> bool:
-    """Whether only the file of a shipped model has made calls. Its code is not for the user to improve."""
+    """Return whether all calls came from a built-in scenario, whose code the user should not be advised to change."""
     calls = (call for each in summary.calls.values() for call in (*each.statements.values(), *each.key_calls.values()))
     files = {place.partition(":")[0] for call in calls for place in call.places}
     return bool(files) and files <= {path.name for path in shipped_models().values()}
 
 
 def own_share_of_thread(summary: Summary) -> float:
-    """The share of the time in which a scenario's code has kept a thread; 0 unless Python has delayed operations."""
+    """Return the fraction of time that scenario code occupied a thread, or 0 if Python delayed no operations."""
     load = load_of(summary)
     own_ns = sum(counts.own_ns for counts in summary.calls.values())
     share = own_ns / (max(1, summary.elapsed_ns) * load.threads)
@@ -62,22 +62,22 @@ def own_share_of_thread(summary: Summary) -> float:
 
 
 def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
-    """Move the waits in the client out of the part ``rest``."""
+    """Reassign the estimated client-side waits from the unexplained component, named by ``rest``, to their own."""
     load = load_of(summary)
     busy = min(1.0, load.cpu + load.waiting + own_share_of_thread(summary))
     rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)
     if not busy or not rest_ns:
         return tuple(breakdowns)
     calls_ns = sum((each.service_ns - each.of("scenario")) * each.count for each in breakdowns)
-    if client_is_limit(summary):  # answers come in bursts, and wait whenever the thread is busy
+    if client_is_limit(summary):  # responses come in bursts, and wait whenever the thread is busy
         waited_ns = busy * calls_ns
-    else:  # a queue in front of one server, which each client enters with one answer at most (Schweitzer's formula)
+    else:  # a single-server queue with at most one response per client (Schweitzer's formula)
         clients = max(1.0, summary.clients / load.threads)
         own_ns = sum(each.of("scenario") * each.count for each in breakdowns)
         busy_ns = busy * summary.elapsed_ns * load.threads
         waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(own_ns, busy_ns)
-        waited_ns = max(waited_ns, load.waiting * calls_ns)  # a wait for a core is long enough for all answers to come
-    # An operation can wait only while the thread is busy. With few operations, it is busy just when they are there.
+        waited_ns = max(waited_ns, load.waiting * calls_ns)  # all responses arrive during a wait for a core
+    # An operation can wait only while the thread is busy. At low rates, the busy time coincides with the operations.
     most = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))
     thread, for_core = "engine" if summary.engine == "native" else "python", min(1.0, load.waiting / busy)
 

@@ -1,4 +1,4 @@
-"""Makes the diagnosis of a phase from what was recorded. It asks no server, so it also works on saved reports."""
+"""Builds the diagnosis of a phase from recorded metrics. Contacts no server, so it also works on saved reports."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ __all__ = ["diagnose", "diagnose_again", "diagnose_merged"]
 
 _FEWEST_OPERATIONS = 30
 _FEWEST_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
-"""A few calls are enough if they have taken this long together."""
+"""The minimum sample for diagnosing slow calls: this many calls, with this much total waiting time."""
 _SCRAPED_S = 2.0
-"""A shorter phase may end before its second scrape."""
+"""The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
 _IDLE = 0.7
 _NAMESAKES = "what the clients waited for (sessions of others have the same name)"
 
@@ -49,7 +49,10 @@ def diagnose(
     is_whole: bool = True,
     problem: str = "",
 ) -> Diagnosis:
-    """``is_whole`` is false for one shard of a phase, and ``problem`` says why there are no stores."""
+    """Diagnose a phase from its summary and the TiKV stores' metrics.
+
+    ``is_whole`` is false for a single shard of a phase. ``problem`` is the reason why ``stores`` is empty.
+    """
     parts = with_client_waits(breakdowns(summary, stores), summary, "rest")
     late = _late_kinds(summary)
     missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
@@ -64,7 +67,7 @@ def diagnose(
 
 
 def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
-    """Draw the conclusions from what a watcher or an earlier diagnosis has recorded, on any database."""
+    """Diagnose a phase on any database, using the server metrics that a watcher or an earlier diagnosis recorded."""
     counters = counters_of(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
@@ -96,7 +99,10 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
 
 
 def _subject(run: Figures, causes: Sequence[Blame]) -> Subject | None:
-    """A call is named only if the time is not in the client or the network, which delay all calls alike."""
+    """Choose the statement that heads the diagnosis.
+
+    Returns ``None`` if the time is spent in the client or network, which delay all statements alike.
+    """
     blame = next((cause for cause in causes if cause.call), None)
     explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus
     operation = max(run.breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
@@ -109,8 +115,10 @@ def _subject(run: Figures, causes: Sequence[Blame]) -> Subject | None:
 def diagnose_merged(
     merged: Summary, shards: Collection[Summary], *, is_wanted: bool, is_whole: bool = True
 ) -> Diagnosis | None:
-    """The diagnosis of all shards together, with what one of them has recorded. ``is_whole`` is false if the figures of
-    a shard are missing."""
+    """Diagnose the merged result of all shards, using the server metrics that one shard recorded.
+
+    ``is_whole`` is false if a shard's results are missing.
+    """
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
         return diagnose(merged, problem="the shard that reads the stores has no result") if is_wanted else None
@@ -138,7 +146,7 @@ def _is_short(run: Figures, *, few_slow_calls_are_enough: bool) -> bool:
 
 
 def _late_kinds(summary: Summary) -> list[str]:
-    """The kinds of operations that were too slow for an objective. One for the rate is about ``TOTAL``."""
+    """Return the operation types that missed a latency or throughput SLO. A throughput SLO applies to ``TOTAL``."""
     missed = [each.objective for each in summary.objectives if not each.met and each.value is not None]
     kinds = {objective.kind.upper() for objective in missed if objective.figure != "errors"}
     ended = [name for name, accounting in summary.by_kind.items() if accounting.done]
@@ -146,8 +154,10 @@ def _late_kinds(summary: Summary) -> list[str]:
 
 
 def _focus(missed: Sequence[Breakdown]) -> list[str]:
-    """The kinds that the findings have to explain. One that mostly waits for a free client is late because of whatever
-    keeps the clients busy, so then all kinds count."""
+    """Return the operation types that the diagnosis must explain. An empty list means all.
+
+    If a type mostly waits for a free client, the cause is whatever keeps the clients busy, so all types count.
+    """
     if any(each.of("client") > each.service_ns for each in missed):
         return []
     return [each.operation for each in missed]

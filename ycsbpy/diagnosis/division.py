@@ -1,7 +1,7 @@
-"""Divides the time in which operations waited for their calls, on all databases but TiKV.
+"""Splits the time of database calls into server, network and client time, for all databases except TiKV.
 
-What is measured comes first: the activities in the server, and then the round trips. The client's waits are estimated
-from what these leave.
+Measured times are assigned first: the server's activities, then the round trips. The client's waits are estimated from
+the remainder.
 """
 
 from __future__ import annotations
@@ -31,9 +31,10 @@ __all__ = ["divided"]
 
 
 def divided(server: ServerFigures) -> tuple[Breakdown, ...]:
-    """The run's breakdowns, in which all time of the calls is still the part ``rest``, with that part divided."""
+    """Return the run's latency breakdowns, with the unexplained call time split into server, network and client
+    time."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
-    has_samples = server.waits.samples and not server.counters.is_tidb  # which show only locks there
+    has_samples = server.waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     rest = "unexplained" if has_samples or times_work else "server"
     return with_client_waits([_divided(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest)
 
@@ -49,7 +50,7 @@ def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
     left_ns = max(0.0, whole.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _round_trips(calls, server) * server.round_trip_ns)
     parts[rest] = left_ns - parts["network"]
-    # An attempt that was lost to another client counts as a whole, whatever it did.
+    # An attempt that ended in a conflict counts entirely as conflict time.
     lost = share_of_lost_attempts(server.run.summary, whole.operation)
     lost_ns = lost * (whole.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
@@ -57,7 +58,10 @@ def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
 
 
 def _divide_behind_tidb(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
-    """What TiDB does not time may be spent in a store. The stores' metrics divide what TiDB has timed for them."""
+    """Split TiDB's waits for TiKV into store stages, using the stores' metrics.
+
+    The remaining time is labelled ``tidb``, but may include store requests that TiDB does not time.
+    """
     parts["tidb"] = parts.pop("running", 0.0)
     for part, kinds in (("store_reads", READS), ("store_writes", ("kv_prewrite", "kv_commit"))):
         seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
@@ -72,7 +76,7 @@ def _divide_behind_tidb(parts: defaultdict[str, float], stores: Sequence[Store])
 
 
 def _round_trips(calls: Sequence[Call], server: ServerFigures) -> float:
-    """How many one operation makes, one after the other."""
+    """Estimate the number of sequential round trips per operation."""
     if not calls:
         return 0.0
     summary, first = server.run.summary, calls[0]

@@ -1,4 +1,4 @@
-"""The recorded figures of a phase, and what several rules compute from them."""
+"""The recorded metrics of a phase, and derived values that several diagnosis rules share."""
 
 from __future__ import annotations
 
@@ -34,8 +34,11 @@ _NOTABLE_OPERATION = 0.05
 
 
 class Time(NamedTuple):
-    """Some of the time: its mean over all operations, and the kind of operation of whose service time it is the
-    largest share."""
+    """A component of latency.
+
+    ``ns`` is its mean over all operations. ``operation`` is the type that it affects most, and ``share`` is its
+    fraction of that type's service time.
+    """
 
     ns: float
     share: float
@@ -43,7 +46,8 @@ class Time(NamedTuple):
 
 
 class Host(NamedTuple):
-    """Stores that share cores, and how many of them are in use. This includes the client's if it runs there too."""
+    """A group of stores that share CPU cores. ``used`` counts the busy cores, including those of a co-located
+    client."""
 
     stores: tuple[int, ...]
     cores: float
@@ -51,7 +55,7 @@ class Host(NamedTuple):
 
 
 class Served(NamedTuple):
-    """The requests to one store. ``stalled_ns`` is the part of their mean that is due to very slow ones."""
+    """The count and latency of requests to one store. ``stalled_ns`` is the part of the mean that stalls cause."""
 
     requests: float
     mean_ns: float
@@ -60,8 +64,10 @@ class Served(NamedTuple):
 
 
 def round_trip_ns(summary: Summary, times_s: Iterable[float]) -> float:
-    """The bare round trip to the nearest server; 0 if it is not known. On a full machine, all pings can be slow, so the
-    fastest operation that has made a call is a limit."""
+    """Estimate the network round trip to the nearest server from ping times, or return 0 if it is unknown.
+
+    On a saturated machine all pings can be slow, so the fastest operation that made a call is an upper bound.
+    """
     fastest_ns = (
         summary.series[name].service.min_ns
         for name, ended in summary.by_kind.items()
@@ -75,15 +81,18 @@ def pings_s(stores: Sequence[Store]) -> list[float]:
 
 
 def pool_size(store: Store, pool: str) -> int:
-    """The number of threads of a pool; 0 if it is not known."""
+    """Return the number of threads in one of a store's thread pools, or 0 if it is unknown."""
     size = store.config.get(POOLS[pool].setting, "") if POOLS[pool].setting else "1"
     return int(size) if size.isdecimal() else 0
 
 
 @dataclass(frozen=True)
 class Figures:
-    """All that a rule may look at. ``is_whole`` is false for one shard of a phase. ``focus`` names the
-    kinds of operations that have to be explained; all, if it is empty."""
+    """The metrics of one phase, which are the input of the diagnosis rules.
+
+    ``is_whole`` is false for a single shard of a phase. ``focus`` names the operation types to explain; empty means
+    all.
+    """
 
     summary: Summary
     breakdowns: Sequence[Breakdown]
@@ -112,17 +121,17 @@ class Figures:
 
     @property
     def in_flight(self) -> float:
-        """How many operations waited for the cluster on average, by Little's law."""
+        """The mean number of operations waiting for the database, by Little's law."""
         return (self.service_ns - self.time_in("scenario").ns) * self.operations / self.summary.elapsed_ns
 
     @cached_property
     def calls(self) -> list[Call]:
-        """The one with the most time is first."""
+        """The timings of all statements, sorted by descending total time."""
         return calls_of(self.summary)
 
     @cached_property
     def notable_calls(self) -> list[Call]:
-        """Those of the operations that have to be explained, or that take a notable share of all time."""
+        """The statements of the operation types in ``focus``, or else of types with a notable fraction of the time."""
         if self.focus:
             return [call for call in self.calls if call.operation in self.focus]
         least_ns = _NOTABLE_OPERATION * self.service_ns * self.operations
@@ -133,7 +142,7 @@ class Figures:
         return round_trip_ns(self.summary, pings_s(self.stores))
 
     def time(self, part: Callable[[Breakdown], float]) -> Time:
-        """The time that a function finds in each kind of operation."""
+        """Summarise, over all operation types, the latency component that ``part`` extracts from each breakdown."""
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
         frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
         asked = [each for each in self.breakdowns if each.operation in self.focus] or frequent
@@ -144,7 +153,7 @@ class Figures:
 
     @cached_property
     def served(self) -> dict[int, Served]:
-        """The stores that got requests, as the client saw them. If the driver does not tell, as they saw themselves."""
+        """The request statistics of each store, as measured by the driver, or else by the store itself."""
         totals = index_of(self.summary.windows).stores
         medians = (
             one.service.value_at_percentile(50) for name, one in self.summary.series.items() if is_successful(name)
@@ -170,13 +179,15 @@ class Figures:
         )
 
     def share_of_time(self, stores: Collection[int]) -> float:
-        """Which share of the time of all requests was spent on these stores."""
+        """Return the fraction of total request time that was spent on these stores."""
         times = {store: each.requests * each.mean_ns for store, each in self.served.items()}
         return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
 
     def usual_ns(self, store: int) -> float:
-        """How long the other stores would take for the requests of one; 0 if they got too few. A store that gets more
-        of the writes is expected to take longer."""
+        """Estimate the mean latency that the other stores would have for this store's requests.
+
+        A store that gets more writes is expected to be slower. Returns 0 if the others got too few requests.
+        """
         others = [other for other, each in self.served.items() if other != store and each.requests >= 10]
         if not others:
             return 0.0
@@ -186,7 +197,7 @@ class Figures:
 
     @cached_property
     def _costs(self) -> dict[int, float]:
-        """How long the mean request of each store would take on the store that is fastest for each type."""
+        """The mean latency of each store's request mix if every request type ran as fast as on the best store."""
         best = {
             kind: min(means)
             for kind in (*READS, *WRITES)
@@ -218,13 +229,14 @@ class Figures:
 
     @property
     def machine_busy(self) -> float:
-        """How busy all programs kept the cores, from 0 to 1; 0 unless the stores run on the client's machine."""
+        """The CPU utilisation of the whole machine, from 0 to 1. Always 0 unless the stores share the client's
+        machine."""
         busy, ticks = (sum(one.rate(name) for one in self.stores) for name in ("machine_busy_ticks", "machine_ticks"))
         return busy / (ticks or 1)
 
     @cached_property
     def request_rates(self) -> tuple[float, float]:
-        """The requests a second that the stores received, and how many at least were not ours; 0 if not known."""
+        """The stores' total requests per second, and a lower bound for those from other clients. Zeros if unknown."""
         stores = [store for store in self.stores if store.rate("requests")]
         if not self.is_whole or self.summary.attempts is None or not stores:
             return 0.0, 0.0
@@ -240,7 +252,7 @@ class Figures:
             sent += (_requests(index.stores.get(store.id)) - sum(map(_requests, outside))) / store.seconds
         if not timed:
             return 0.0, 0.0
-        sent *= max(1.0, self.summary.attempts.requests / timed)  # no operation waits for some requests
+        sent *= max(1.0, self.summary.attempts.requests / timed)  # some requests run in the background, untimed
         received = sum(store.rate("requests") for store in stores)
         return received, max(0.0, received - sent)
 
@@ -250,7 +262,7 @@ def _requests(served: StoreWindow | None) -> int:
 
 
 def stalled_ns(counts: CoarseCounts, usual_ns: int) -> float:
-    """The sum of the latencies that are far above the usual one."""
+    """Return the sum of all latencies that are far above ``usual_ns``."""
     total, low = 0.0, max(_STALL_NS, 10 * usual_ns)
     while low < counts.max_ns:
         high = low * 9 // 8

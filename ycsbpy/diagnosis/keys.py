@@ -1,4 +1,4 @@
-"""Makes the map of requests over key range and time from the keys that the engine samples."""
+"""Builds a heat map of requests by key range and time, from the keys that the native engine samples."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["KeySamples"]
 
 Sample: TypeAlias = tuple[bytes, int, int]
-"""A key, and the ids of its Region and of the store that was asked."""
+"""A sampled request: its key, Region ID and store ID."""
 
 _RANGES, _MOST_COLUMNS, _MOST_SAMPLES = 24, 96, 512
 _HOTTEST = 10
@@ -31,7 +31,7 @@ class _Column:
     samples: Sequence[Sample]
 
     def until(self, later: _Column) -> _Column:
-        """Join two columns. Each keeps samples in proportion to its requests."""
+        """Merge this heat map column with the next. Each contributes samples in proportion to its requests."""
         both, requests = [one for one in (self, later) if one.samples and one.requests], self.requests + later.requests
         density = min([_MOST_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
         samples = []
@@ -42,13 +42,13 @@ class _Column:
 
 
 class KeySamples:
-    """The sampled keys of a phase, in constant memory: the longer it runs, the more windows share a column."""
+    """Collects a phase's sampled keys for the heat map. Adjacent time columns are merged to keep memory constant."""
 
     def __init__(self) -> None:
         self._columns: list[_Column] = []
 
     def add(self, end_s: float, requests: int, samples: Sequence[Sample]) -> None:
-        """Add a window. This runs on the event loop, so it joins at most two columns."""
+        """Add the samples of one time window. Merges at most two columns, because this runs on the event loop."""
         columns = self._columns
         columns.append(_Column(end_s, 1, max(requests, len(samples)), samples))
         if len(columns) > _MOST_COLUMNS:
@@ -56,7 +56,7 @@ class KeySamples:
             columns[at : at + 2] = [columns[at].until(columns[at + 1])]
 
     def key_map(self) -> KeyMap | None:
-        """``None`` without samples."""
+        """Build the key heat map, or return ``None`` if there are no samples."""
         columns = self._columns
         keys = sorted({key for column in columns for key, _, _ in column.samples})
         if not keys:
@@ -89,8 +89,11 @@ class KeySamples:
 
 
 def _placed(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
-    """Give sorted keys the numbers of their ranges. Where keys first differ, each byte that occurs gets the same width.
-    So the width of a range does not depend on its requests, and bytes that no key has take no room."""
+    """Yield each sorted key with the index of its key range in the heat map.
+
+    At the first position where keys differ, each byte value that occurs gets the same width. So a range's width does
+    not depend on its requests, and unused byte values take no space.
+    """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)
         return

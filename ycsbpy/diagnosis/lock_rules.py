@@ -1,4 +1,4 @@
-"""The rule for locks and conflicts in a server. It gives the kind of lock and its holder, as far as these are known."""
+"""Diagnoses lock waits and conflicts in a server, including the lock type and holder where known."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 __all__ = ["conflicts", "lost_attempts_only", "may_follow_from_calls"]
 
 _LONG_OWN_NS = 1_000_000
-"""Python needs less than this between the calls of a transaction, unless the scenario computes or sleeps."""
+"""The time between a transaction's calls above which the scenario must be computing or sleeping."""
 _FEW_ROWS = 100
-"""That one operation returns or changes."""
+"""The number of rows per operation above which the advice is to lock fewer rows."""
 _LOCKED = {
     Activity.ROW_LOCK: "locks on rows",
     Activity.TABLE_LOCK: "a table's lock",
@@ -48,7 +48,7 @@ _IF_UNKNOWN = {
 
 
 def conflicts(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """Operations wait for locks, or have to be repeated."""
+    """Detect operations that wait for locks or are retried after conflicts."""
     title, facts, advice = _repetitions(server)
     if operation.of("lock_waits") >= NOTABLE * operation.of("lock_waits", "locks") > 0:
         fact, for_locks = _waits_for_locks(server, operation)
@@ -64,27 +64,27 @@ def conflicts(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def lost_attempts_only(server: ServerFigures) -> Blame | None:
-    """Many attempts are lost, although they are not the largest part of the time."""
+    """Detect frequent conflicts even when they do not dominate the latency."""
     title, facts, advice = _repetitions(server)
     finding = Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS, server.run.time_in("locks").ns)
     return Blame(finding) if facts else None
 
 
 def may_follow_from_calls(server: ServerFigures, operation: Breakdown) -> bool:
-    """Whether the locks may be harmless if our calls were quicker. A lock on a table or the server never is."""
+    """Return whether the lock waits may be a side effect of slow statements. Table and global locks never are."""
     kind = _kind_of_lock(server, operation)
     return server.holder != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
 
 
 def _is_held_by_others(server: ServerFigures, operation: Breakdown) -> bool:
-    """Whether nothing that our clients do can be the reason for the wait."""
+    """Return whether the awaited lock must be held by another program, not by the benchmark's clients."""
     kind = _kind_of_lock(server, operation)
     is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
     return server.holder == Activity.FOREIGN or (not server.holder and is_foreign_kind)
 
 
 def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
-    """The title, the evidence and any special advice, if many attempts were lost to other clients."""
+    """Return a title, evidence and any specific advice if conflicts or deadlocks aborted many attempts."""
     run, counters = server.run, server.counters
     lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
     facts, failed = [each.text for each in lost[:1]], failed_by_conflicts(run.summary)
@@ -114,7 +114,7 @@ def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
 
 
 def _stalled_ns(server: ServerFigures, deadlocks: int) -> float:
-    """The most waiting that these can explain. PostgreSQL looks for a deadlock only after a second."""
+    """Return an upper bound for the waiting that deadlocks caused. PostgreSQL detects one only after a second."""
     summary = server.run.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
@@ -125,12 +125,12 @@ def _kind_of_lock(server: ServerFigures, operation: Breakdown) -> Activity:
 
 
 def _locking_call(server: ServerFigures, kind: Activity) -> Call | None:
-    """A statement of ours that is known to take such a lock."""
+    """Return a workload statement that is known to take this kind of lock, if any."""
     return next((call for call in server.run.calls if call.takes_lock(kind)), None)
 
 
 def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, str]:
-    """The evidence and the advice."""
+    """Return the evidence and advice for an operation's lock waits."""
     run, kind, holder = server.run, _kind_of_lock(server, operation), server.holder
     time = run.time(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.ns * run.operations / run.summary.elapsed_ns)
@@ -159,7 +159,7 @@ def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, 
 
 
 def _own_time_with_locks(server: ServerFigures, operation: Breakdown) -> str:
-    """The evidence that the scenario's own code or sleep keeps the locks held; empty if it does not."""
+    """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
     summary = server.run.summary
     if not summary.calls or _is_held_by_others(server, operation) or server.holder in PART_OF:
         return ""

@@ -1,7 +1,7 @@
-"""Takes the few figures that a diagnosis needs from a store's ``/metrics``, and adds up their growth.
+"""Parses the metrics that the diagnosis needs from a TiKV store's ``/metrics``, and accumulates their increases.
 
 A scrape has 20,000 lines, most of them buckets and zeros. One regular expression skips those, so Python sees about 200.
-A timer becomes two figures, ``NAME.count`` and ``NAME.sum`` in seconds.
+A timer becomes two metrics, ``NAME.count`` and ``NAME.sum`` in seconds.
 """
 
 from __future__ import annotations
@@ -26,15 +26,20 @@ WRITES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
 )
-"""The types of requests. Each is a timer of whole calls; reads also have the timer ``TYPE.work``."""
+"""TiKV's write request types. Every request type names a timer of whole calls; reads also have ``TYPE.work``."""
 
 SLOW_SYNC_S = 0.004
-"""SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms. ``quick_syncs`` counts those below this time."""
+"""The duration from which an fsync counts as slow; ``quick_syncs`` counts the faster ones.
+
+SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
+"""
 
 
 class Pool(NamedTuple):
-    """A pool of threads: its name for people, the names of its threads, the setting of its size, and the stages in
-    which requests wait for it. Its CPU time is the figure ``cpu.NAME``, that of one thread ``busiest.NAME``."""
+    """A TiKV thread pool: its display name, thread name pattern, size setting, and the stages that wait for it.
+
+    The metric ``cpu.NAME`` is the pool's CPU time, and ``busiest.NAME`` is the CPU time of its busiest thread.
+    """
 
     title: str
     threads: str
@@ -86,7 +91,7 @@ _NAMES = {
 _GAUGES = ("cores", "started", "debt", "block_read_us")
 _PUBLISHED_S = 10.0
 _OF_ROCKSDB = ("cache_hits", "cache_misses", "stall_us")
-"""TiKV adds to these counters only once in ``_PUBLISHED_S``."""
+"""The RocksDB counters, which TiKV updates only every ``_PUBLISHED_S``."""
 _BY_TYPE = {
     "block_cache_data_hit": "cache_hits",
     "block_cache_data_miss": "cache_misses",
@@ -95,7 +100,7 @@ _BY_TYPE = {
 
 
 def _any_of(names: Iterable[str]) -> str:
-    """A pattern for these names that compares each common beginning once."""
+    """Build a regular expression that matches any of the names, with common prefixes factored out for speed."""
     rests = defaultdict(list)
     for name in names:
         first, gap, rest = name.partition("_")
@@ -109,7 +114,7 @@ _LONGEST_LINE = 1 << 16
 
 
 def parse(chunks: Iterable[bytes]) -> dict[str, float]:
-    """The figures in the text of ``/metrics``. Those that are missing, zero or no numbers are left out."""
+    """Parse the text of ``/metrics`` into the metrics for the diagnosis. Zero and non-numeric values are skipped."""
     lines, rest = [], b"\n"
     for chunk in chunks:
         text = rest + chunk
@@ -129,7 +134,7 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
 
 
 def _name(name: str, labels: Mapping[str, str]) -> str:
-    """The figure to which a series belongs; empty if to none."""
+    """Return the internal metric name for a Prometheus series, or an empty string if the series is not needed."""
     timer, _, end = name.partition(".")
     kind = labels.get("type", "").replace("batch_get_command", "get")  # gets that the store has merged
     if timer == "call":
@@ -150,7 +155,7 @@ def _name(name: str, labels: Mapping[str, str]) -> str:
 
 
 class _Total(NamedTuple):
-    """The growth until a scrape."""
+    """A store's cumulative metrics at one scrape."""
 
     at_s: float
     seconds: float
@@ -161,8 +166,10 @@ class _Total(NamedTuple):
 
 
 class _RocksdbGrowth:
-    """The growth of RocksDB's counters. Each step is what happened in the ten seconds before it. So those in the first
-    ten seconds are left out: they may belong to a load or a warm-up."""
+    """Accumulates the increases of RocksDB's counters, which TiKV updates every ten seconds.
+
+    Updates in the first ten seconds are ignored, because they may belong to a preceding load or warm-up.
+    """
 
     def __init__(self) -> None:
         self._grown: dict[str, float] = defaultdict(float)
@@ -170,7 +177,7 @@ class _RocksdbGrowth:
         self._seconds = 0.0
 
     def add(self, grown: Mapping[str, float], begin_s: float, seconds: float) -> None:
-        """Add the growth between two scrapes, the earlier of which was ``begin_s`` after the first one."""
+        """Add the increases between two scrapes. The interval starts ``begin_s`` after the first scrape."""
         if begin_s >= _PUBLISHED_S:
             self._seconds += seconds
             self._steps += bool(grown)
@@ -178,16 +185,19 @@ class _RocksdbGrowth:
                 self._grown[name] += value
 
     def in_seconds(self, seconds: float) -> dict[str, float]:
-        """The growth in this time. A step can be 0, and several can be between two scrapes, so not all are seen."""
+        """Scale the observed increases to a period of ``seconds``.
+
+        Not every update is visible: one can be zero, and several can fall between two scrapes.
+        """
         covered_s = max(self._steps * _PUBLISHED_S, self._seconds - _PUBLISHED_S)
         return {name: value * seconds / covered_s for name, value in self._grown.items()}
 
 
 class Growth:
-    """Adds up by how much the figures of one store grow from scrape to scrape, in constant memory."""
+    """Accumulates the increases of one store's metrics between scrapes, in constant memory."""
 
     SHORTEST_S = 0.5
-    """CPU time is counted in ticks of 10 ms for each thread, so a shorter time says little."""
+    """The minimum interval between scrapes. Each thread's CPU time has a resolution of only 10 ms."""
 
     def __init__(self, most_points: int = 240) -> None:
         self._last: Mapping[str, float] = {}
@@ -218,7 +228,7 @@ class Growth:
         self._totals.add(_Total(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
     def of(self, store: Store, origin_s: float) -> Store:
-        """The store with its figures. ``origin_s`` is when the phase began, on the clock of ``add``."""
+        """Return ``store`` with the accumulated metrics. ``origin_s`` is the phase's start, on the clock of ``add``."""
         store = replace(store, cores=self._last.get("cores", 0.0))
         if not self._seconds:
             return store

@@ -36,12 +36,12 @@ if TYPE_CHECKING:
 __all__ = ["Scraped", "StoreWatcher", "run_diagnosed"]
 
 _START_S = 0.5
-"""A shorter phase needs no process: its stores are asked once, after its end."""
+"""The delay before the scraper process starts. After a shorter phase, the stores are scraped once, in this process."""
 _ANSWER_S = 5.0
 
 
 async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseOrder) -> Summary:
-    """Let ``run`` run a phase, and return its summary with the diagnosis."""
+    """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
     watcher = StoreWatcher(pd, tls)
     try:
         summary = await run(order.with_observer(watcher))
@@ -52,7 +52,7 @@ async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | Non
 
 
 class Scraped(NamedTuple):
-    """The stores of a phase, and when they acknowledge a write. ``problem`` says why there are none."""
+    """The scraped stores and their durability settings. ``problem`` is the reason why ``stores`` is empty."""
 
     stores: Sequence[Store] = ()
     setup: Setup | None = None
@@ -83,7 +83,7 @@ class StoreWatcher(Silent):
         self._begun.set()
 
     def result(self, origin_s: float) -> Scraped:
-        """Scrape a last time. The stores' times count from ``origin_s``."""
+        """Take the final scrape and return the stores' metrics, with times relative to ``origin_s``."""
         self._origin_s = origin_s
         self.close()
         self._thread.join()

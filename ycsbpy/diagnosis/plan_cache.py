@@ -20,11 +20,12 @@ __all__ = ["low_hit_rates"]
 
 _FEWEST_MISSES, _LEAST_SHARE = 30, 0.1
 _PLANNED_AGAIN = 2
-"""New statistics, as they follow a load, make each connection plan a statement once more."""
+"""The expected plan cache misses per plan and connection: the first use, and one after a load updates the
+statistics."""
 
 
 def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...]:
-    """The statements with many needless misses, the one with the most misses first."""
+    """Return the statements with many avoidable misses in TiDB's plan cache, sorted by descending misses."""
     if summary.phase == "load" or not counters.is_tidb:
         return ()
     statements = {text: each for counts in summary.calls.values() for text, each in counts.statements.items()}

@@ -1,7 +1,9 @@
-"""The rules for TiKV and the client. Each is a pure function of recorded figures that returns a finding or nothing.
+"""Diagnosis rules for TiKV and the client. Each is a pure function of recorded metrics that returns a finding or
+``None``.
 
-A ratio alone is no cause: a rule also needs a notable share of the time of an operation. Only too few clients, other
-traffic and compaction debt are reported without, because they say that the rate is not the cluster's lasting capacity.
+An unusual ratio alone is not reported: the cause must also explain a notable fraction of an operation's time. The
+exceptions are too few clients, other traffic and compaction debt, which show that the measured rate is not the
+cluster's sustainable capacity.
 """
 
 from __future__ import annotations
@@ -41,15 +43,15 @@ if TYPE_CHECKING:
 __all__ = ["FULL", "RULES", "client_cpu", "few_clients", "most_important", "named", "overloaded", "store_causes"]
 
 FULL = 0.8
-"""Queues grow quickly in front of threads and cores that are busier than this."""
+"""The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
 _SMALL_LOAD = 1000
-"""The records of YCSB's workload files. Nobody needs more clients to load these."""
+"""The record count of YCSB's sample workloads. Loads up to this size get no advice to add clients."""
 _MS = 1_000_000
 _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _STARVED = 0.6
 _LARGE = 0.4
-"""A cause with this share of all time is what limits the rate."""
+"""The fraction of total time from which a cause is taken to limit the throughput."""
 _AGAINST_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SAME_TIME = {
     ("round_trips", "conflicts"),
@@ -57,11 +59,11 @@ _SAME_TIME = {
     (SLOW_NETWORK, "round_trips"),
     ("slow_timestamps", SLOW_NETWORK),
 }
-"""Pairs of a symptom and its cause. The symptom is left out if the cause explains half of its time."""
+"""Pairs of rule names: a symptom and its cause. The symptom is omitted if the cause explains half of its time."""
 
 
 def store_causes(run: Figures) -> list[Blame]:
-    """The causes on TiKV."""
+    """Apply all TiKV diagnosis rules, and return the most important causes."""
     if not run.has_answers:  # nothing can be tuned
         return []
     dearest = max(run.breakdowns, key=lambda each: (each.operation in run.focus, each.count * each.service_ns))
@@ -73,7 +75,7 @@ def store_causes(run: Figures) -> list[Blame]:
 
 
 def most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
-    """At most three, ordered by the time that they explain."""
+    """Return up to three causes that are not mere symptoms, sorted by the time that they explain."""
     causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):
         causes = [cause for cause in causes if cause.finding.rule != "other_programs"]
@@ -88,7 +90,7 @@ def _is_symptom(one: Blame, other: Blame, run: Figures) -> bool:
 
 
 def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
-    """Whether a finding is only a symptom of another one."""
+    """Return whether ``finding`` is only a symptom of ``other``."""
     if other is finding or other.rule == "other_programs":
         return False
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
@@ -105,8 +107,10 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
 
 
 def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
-    """All clients wait for answers, although these do not queue in the cluster. ``knows_writes`` says that a server
-    has measured what its writes wait for, as the metrics of stores do."""
+    """Detect that the number of clients limits throughput: all clients are waiting, but the cluster has no queue.
+
+    ``knows_writes`` means that the server's metrics show what writes wait for, as TiKV's do.
+    """
     summary, waited = run.summary, run.time_in("client")
     if (
         summary.phase == "load"
@@ -129,7 +133,7 @@ def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
 
 
 def client_cpu(run: Figures) -> Finding | None:
-    """A thread of the client has no time left, or mostly lacks a core, so answers wait for it."""
+    """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
     summary = run.summary
     load, own_share = load_of(summary), own_share_of_thread(summary)
     is_starved = load.waiting >= _STARVED and run.time_in("core").ns >= NOTABLE * run.service_ns
@@ -149,7 +153,7 @@ def client_cpu(run: Figures) -> Finding | None:
 
 
 def slow_timestamps(run: Figures) -> Finding | None:
-    """PD answers from memory, so a timestamp should take no longer than a read."""
+    """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_in("timestamps")
     if time.ns < 2 * _MS or time.share < 2 * NOTABLE or client_is_limit(run.summary):
         return None
@@ -159,16 +163,16 @@ def slow_timestamps(run: Figures) -> Finding | None:
 
 
 def other_traffic(run: Figures) -> Finding | None:
-    """The stores receive more requests than we send. These cause their share of all waiting for CPU."""
+    """Detect requests to the stores from other clients, which cause a proportional part of the CPU-bound time."""
     received, others = run.request_rates
     return other_clients(others, received, "requests per second to the stores", _needs_cpu(run))
 
 
-# ---- keys and their places
+# ---- keys and their placement
 
 
 def conflicts(run: Figures) -> Finding | None:
-    """Operations wait for each other, fail or have to try again, because they need the same keys."""
+    """Detect operations that wait, fail or retry because they contend for the same keys."""
     met, failed = conflicts_met(run.summary), failed_by_conflicts(run.summary)
     lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
     time = run.time_in("latch", "locks")
@@ -193,7 +197,7 @@ def conflicts(run: Figures) -> Finding | None:
 
 
 def hot_keys(run: Figures) -> Finding | None:
-    """A few keys get most requests, and these queue. No split can spread one key."""
+    """Detect queueing on a few keys that get most requests. Splitting Regions cannot spread a single key."""
     store, excess = overloaded(run)
     keys = _hot_keys(run)
     if not keys or not (store or run.in_flight >= max(8, FULL * run.summary.clients)):
@@ -204,7 +208,7 @@ def hot_keys(run: Figures) -> Finding | None:
 
 
 def uneven_load(run: Figures) -> Finding | None:
-    """One store gets far more than its share of the requests, and these queue."""
+    """Detect queueing on one store that gets far more requests than the others."""
     store, excess = overloaded(run)
     if not store or _hot_keys(run):
         return None
@@ -223,8 +227,10 @@ def uneven_load(run: Figures) -> Finding | None:
 
 
 def slow_store(run: Figures) -> Finding | None:
-    """One store is much slower than the others, always or in stalls. A store that stands still cannot time that, so
-    the client's figures decide."""
+    """Detect a store that is much slower than the others, constantly or in stalls.
+
+    Uses the client's timings, because a frozen store cannot time its own pause.
+    """
     excess, store = max(((_slowness(run, store), store) for store in run.served), default=(0.0, 0))
     if excess < 0.8 * NOTABLE:
         return None
@@ -243,7 +249,7 @@ def slow_store(run: Figures) -> Finding | None:
 
 
 def full_host(run: Figures) -> Finding | None:
-    """The stores of a machine use its cores together, though none of them may look busy."""
+    """Detect a machine whose CPU the stores saturate together, even if no single store looks busy."""
     hosts = _full_hosts(run)
     stores = sorted(store for host in hosts for store in host.stores)
     ns = _needs_cpu(run) * run.share_of_time(stores)
@@ -258,7 +264,7 @@ def full_host(run: Figures) -> Finding | None:
 
 
 def other_programs(run: Figures) -> Finding | None:
-    """The machine has no core left, although the stores and the client do not fill it."""
+    """Detect that programs other than the stores and the client saturate the machine's CPU."""
     if run.machine_busy < 0.95 or not run.hosts or _full_hosts(run) or not _has_queue(run, run.hosts[0].cores):
         return None
     host = run.hosts[0]
@@ -271,7 +277,7 @@ def other_programs(run: Figures) -> Finding | None:
 
 
 def full_pool(run: Figures) -> Finding | None:
-    """All threads of a pool are busy, or requests queue for them while the machine has cores left."""
+    """Detect a TiKV thread pool that is saturated, or has a queue while the machine has idle cores."""
     found = []
     for name, pool in POOLS.items():
         full = [store for store in run.stores if _is_full(run, store, name)]
@@ -291,7 +297,7 @@ def full_pool(run: Figures) -> Finding | None:
 
 
 def one_stream(run: Figures) -> Finding | None:
-    """One gRPC thread serves a whole connection, so it can be full while the others are idle."""
+    """Detect one saturated gRPC thread among idle ones. This happens because one thread serves a whole connection."""
     full = [store for store in run.stores if store.rate("busiest.grpc") >= FULL and not _is_full(run, store, "grpc")]
     stores, time = [store.id for store in full], run.time_in(*POOLS["grpc"].stages)
     if time.share * run.share_of_time(stores) < NOTABLE:
@@ -310,7 +316,7 @@ def one_stream(run: Figures) -> Finding | None:
 
 
 def slow_syncs(run: Figures) -> Finding | None:
-    """A write waits for the sync in progress, and then for its own."""
+    """Detect slow Raft log syncs. A write waits for the sync in progress, and then for its own."""
     timed = [store for store in run.stores if store.count("sync") >= 10]
     slow = [store for store in timed if store.mean_ns("sync") >= SLOW_SYNC_S * 1e9]
     if len(slow) <= len(timed) / 2:  # a store that stands still has a few very long syncs, without a slow disk
@@ -318,7 +324,7 @@ def slow_syncs(run: Figures) -> Finding | None:
     stores = [store.id for store in slow]
     if slow:
         sync_ns, where = fmean(store.mean_ns("sync") for store in slow), f"on {named(run, stores)}"
-    else:  # the answers of transactions tell it too
+    else:  # transactional responses report the sync time too
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
     time = _waits_for_syncs(run)
     # Without a free core, a thread also waits for one after each sync.
@@ -329,7 +335,7 @@ def slow_syncs(run: Figures) -> Finding | None:
 
 
 def cache_misses(run: Figures) -> Finding | None:
-    """Reads wait for blocks from the disk. A miss that the page cache serves costs next to nothing."""
+    """Detect reads that wait for the disk after block cache misses. Misses served by the page cache cost little."""
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
     of_reads = _share_of_disk(run, run.stores)
     # Threads that wait for the disk also cause their share of the queue.
@@ -346,7 +352,7 @@ def cache_misses(run: Figures) -> Finding | None:
 
 
 def compaction_debt(run: Figures) -> Finding | None:
-    """Compaction falls behind. Flow control does not slow raw writes, so for them only the debt shows it."""
+    """Detect compaction falling behind. Flow control does not slow raw writes, so there only the backlog shows it."""
     growing = [store for store in run.stores if _debt_grows(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
     time = run.time(lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0))
@@ -371,7 +377,7 @@ RULES = (
 )
 
 
-# ---- what the rules share
+# ---- shared helpers
 
 
 def _waits_for_syncs(run: Figures) -> Time:
@@ -379,7 +385,7 @@ def _waits_for_syncs(run: Figures) -> Time:
 
 
 def _needs_cpu(run: Figures) -> float:
-    """The part of the mean service time that grows if the stores lack CPU."""
+    """Return the part of the mean service time that grows when the stores lack CPU."""
     other_ns = run.time_in(
         "scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read", "network"
     ).ns
@@ -387,13 +393,13 @@ def _needs_cpu(run: Figures) -> float:
 
 
 def _own_part(run: Figures, stores: Sequence[int]) -> float:
-    """The share of the load of these stores that is due neither to other clients nor to an uneven spread."""
+    """Return the fraction of these stores' load that is caused neither by other clients nor by skew."""
     (received, others), (busiest, excess) = run.request_rates, overloaded(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
 def _has_queue(run: Figures, servers: float) -> bool:
-    """Whether requests compete at all. A single client keeps a thread busy without ever waiting for it."""
+    """Return whether requests queue at all. A single client can keep a thread busy without ever waiting for it."""
     return run.in_flight > 2 * servers or run.time_in(*_QUEUES).share >= 2 * NOTABLE
 
 
@@ -413,8 +419,7 @@ def _is_full(run: Figures, store: Store, pool: str) -> bool:
 
 
 def overloaded(run: Figures) -> tuple[int, float]:
-    """The store that suffers from getting too many of the requests, and the share of all time that an even spread
-    would save; zeros if there is none."""
+    """Return the store that skew overloads, and the fraction of time that an even load would save. Zeros if none."""
     busiest = max(run.served, key=lambda store: run.served[store].requests, default=0)
     share, fair = run.share_of_requests([busiest]), 1 / max(len(run.stores), len(run.served), 1)
     if share < 1.75 * fair or (run.served[busiest].latencies is None and not all(one.seconds for one in run.stores)):
@@ -434,7 +439,7 @@ def _on_full_host(run: Figures, store: int) -> bool:
 
 
 def _slowness(run: Figures, store: int) -> float:
-    """The share of the time of all requests that is due to a store being slower than the others."""
+    """Return the fraction of total request time that is lost because this store is slower than the others."""
     served, usual = run.served[store], run.usual_ns(store)
     stalls = median([each.stalled_ns for other, each in run.served.items() if other != store] or [0.0])
     excess = served.stalled_ns - stalls if served.stalled_ns > 4 * stalls else 0.0
@@ -448,8 +453,11 @@ def _slowness(run: Figures, store: int) -> float:
 
 
 def _share_of_disk(run: Figures, stores: Sequence[Store]) -> float:
-    """The share of the time of reading that is spent on missed blocks. RocksDB's mean for a block covers up to a
-    minute, so the time in which the readers had no CPU counts too, unless they waited for one."""
+    """Estimate the fraction of read time that is spent loading blocks after cache misses.
+
+    RocksDB's mean block read time covers up to a minute, so the readers' off-CPU time is also considered, unless the
+    machine is saturated.
+    """
     working = waiting = 0.0
     for store in stores:
         work, reads = (sum(store.rate(f"{kind}.work.{end}") for kind in READS) for end in ("sum", "count"))
@@ -463,7 +471,10 @@ def _share_of_disk(run: Figures, stores: Sequence[Store]) -> float:
 
 
 def _debt_grows(store: Store) -> bool:
-    """Whether the debt stays above its earlier peaks. It rises and falls with each compaction, and moves every 10 s."""
+    """Return whether the compaction backlog stays above its earlier peaks.
+
+    The backlog rises and falls with each compaction, and is updated every 10 s.
+    """
     debts = [store.figures.get("first_debt", 0.0), *(point.debt_bytes for point in store.points)]
     third = max(1, len(debts) // 3)
     early, late = max(debts[:third]), min(debts[-third:])
@@ -472,7 +483,7 @@ def _debt_grows(store: Store) -> bool:
 
 
 def _hot_keys(run: Figures) -> str:
-    """Name the keys if up to ten get most requests. YCSB's skewed distributions give them at most 40 %."""
+    """Describe the hot keys if up to ten keys get most requests. YCSB's skewed distributions give them at most 40 %."""
     if run.keys is None or run.keys.samples < 50:
         return ""
     hot = [(key, share) for key, share in run.keys.hot_keys if share >= 0.03]

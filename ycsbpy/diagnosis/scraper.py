@@ -1,8 +1,8 @@
-"""Asks PD for the stores, and each store for its settings and metrics. It only reads.
+"""Lists the TiKV stores through PD, and reads each store's settings and metrics.
 
-During a phase this is a process of its own, so clients in Python never wait for the interpreter because of it. It reads
-three lines: where the cluster is; an empty one when the load has begun; and, at the end, when the phase began. Then it
-writes the stores as JSON. It ends when its input does.
+During a phase, the scraper is a separate process, so that it never holds the GIL of Python clients. It reads three
+lines from stdin: the cluster's addresses, an empty line once the benchmark is running, and finally the phase's start
+time. It then writes the stores as JSON. It exits when stdin closes.
 """
 
 from __future__ import annotations
@@ -37,22 +37,24 @@ __all__ = ["Scraper", "flattened", "pause_s", "settings_of_store", "status_addre
 
 TIMEOUT_S = 5.0
 LAST_WAIT_S = 0.5
-"""How long the result waits for the last scrapes, and 10 ms more for each store."""
+"""How long to wait for the final scrapes. Each store adds another 10 ms."""
 _STAGGER_S = 0.15
-"""Stores are asked one after the other, so that their answers take little of the client's network and CPU."""
+"""The offset between the scrapes of different stores, which spreads their cost in client network and CPU."""
 _NEW_STORES_S = 10.0
 _MOST_BYTES = 64 << 20
 _ALL_POINTS = 2000
 
 
 def pause_s(stores: int, size: int) -> float:
-    """The time between two scrapes of a store whose answer has ``size`` bytes. A few stores send 1 MB a second in all.
-    Of many stores, three are asked in a second."""
+    """Return the interval between scrapes of a store whose response has ``size`` bytes.
+
+    A small cluster sends about 1 MB per second in total. In a large cluster, three stores are scraped per second.
+    """
     return max(1.0, min(10.0, stores * size / 1e6), stores / 3)
 
 
 def store_of(entry: Mapping[str, Any]) -> Store:
-    """A store from an entry of PD's ``/stores``."""
+    """Parse an entry of PD's ``/stores`` response."""
     meta = entry["store"]
     return Store(
         id=int(meta["id"]),
@@ -65,8 +67,10 @@ def store_of(entry: Mapping[str, Any]) -> Store:
 
 
 def status_address(address: str, advertised: str) -> str:
-    """Where a store's status port is. A store may advertise the address that it listens on, such as ``0.0.0.0:20180``,
-    which would lead to the client's machine."""
+    """Return a usable address for a store's status port.
+
+    A store may advertise its listen address, such as ``0.0.0.0:20180``, which would lead to the client's machine.
+    """
     host, _, port = advertised.rpartition(":")
     if host in ("0.0.0.0", "[::]") or (host_of(advertised) == "localhost" != host_of(address)):  # noqa: S104
         return f"{address.rpartition(':')[0]}:{port}"
@@ -74,7 +78,7 @@ def status_address(address: str, advertised: str) -> str:
 
 
 def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
-    """Nested settings as texts with dotted names."""
+    """Flatten nested settings into strings with dotted names."""
     flat: dict[str, str] = {}
     for name, value in config.items():
         if isinstance(value, list) and any(isinstance(each, dict) for each in value):
@@ -87,12 +91,12 @@ def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
 
 
 def settings_of_store(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
-    """Ask one store for its settings, by their dotted names. They are empty if its status port does not answer."""
+    """Fetch a store's settings, keyed by dotted names. The result is empty if its status port does not respond."""
     return _single_source(status_address(address, advertised), tls, seconds).read_config()
 
 
 def status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
-    """A page of any status port in the cluster; empty if it does not answer."""
+    """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
         return b"".join(_single_source(address, tls, seconds).get(path)).decode(errors="replace")
     except (OSError, HTTPException, ValueError):
@@ -106,7 +110,7 @@ def _single_source(address: str, tls: TlsFiles | None, seconds: float) -> _Sourc
 
 
 class _Source:
-    """The status port of one store."""
+    """Reads the settings and metrics of one store from its HTTP status port."""
 
     def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, most_points: int) -> None:
         self.store = store
@@ -114,7 +118,7 @@ class _Source:
         self.round_trip_s = 0.0
         self.timeout_s = TIMEOUT_S
         self.asked_s: float | None = None
-        """Since when an answer is due."""
+        """When the oldest unanswered request was sent, or ``None`` if there is none."""
         self._address = address
         self._context = context
         self._config: dict[str, str] = {}
@@ -151,7 +155,7 @@ class _Source:
         return store
 
     def get(self, path: str) -> Iterator[bytes]:
-        """The body of an answer, in pieces. No proxy is used, and no redirection is followed."""
+        """Send a GET request and yield the body in chunks. Proxies and redirects are ignored."""
         if not self._address:
             raise ValueError("no address")
         connection = HTTPConnection(self._address, timeout=self.timeout_s)
@@ -174,7 +178,7 @@ class _Source:
 
 
 class Scraper:
-    """Follows all stores from ``begin`` to ``end``. Each has a thread, so one that hangs delays no other."""
+    """Scrapes all stores between ``begin`` and ``end``. Each store has a thread, so a hung store delays no other."""
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
         self._sources: dict[int, tuple[_Source, threading.Thread]] = {}
@@ -184,12 +188,18 @@ class Scraper:
         threading.Thread(target=self._follow_pd, args=(pd, tls), name="stores", daemon=True).start()
 
     def begin(self) -> None:
-        """The load has run for a while. Earlier scrapes would lack old samples that idle threads still hold."""
+        """Start scraping.
+
+        Call this after the benchmark has run for a while, so that idle TiKV threads have published their old samples.
+        """
         self._begun.set()
 
     def end(self, origin_s: float) -> dict[str, Any]:
-        """Scrape a last time. Return the stores as ``stores_to_json`` does, as ``problem`` why there are none, and
-        as ``replicas`` how many voters PD gives each Region; 0 if that is not known."""
+        """Take the final scrape, and return the stores in the format of ``stores_to_json``.
+
+        The extra key ``problem`` gives the reason if there are no stores. ``replicas`` is PD's number of voters per
+        Region, or 0 if unknown.
+        """
         now_s = time.monotonic()
         self._ended.set()
         self._begun.set()
@@ -234,7 +244,7 @@ class Scraper:
             source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
         pause = place * _STAGGER_S * min(1.0, len(self._sources) / 10)
-        size = 0  # the second scrape comes early, because a busy store may answer the last one of a short run too late
+        size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
         while not self._ended.wait(pause):
             source.scrape()
             pause, size = pause_s(len(self._sources), size), source.size

@@ -1,5 +1,7 @@
-"""What the rules for servers compute from counters and samples. The counters include other clients, so they are used
-only as far as the client's own times leave room."""
+"""Values that the diagnosis derives from a server's counters and session samples.
+
+The counters include other clients' work, so they are used only as far as they fit the benchmark's own timings.
+"""
 
 from __future__ import annotations
 
@@ -26,15 +28,15 @@ __all__ = ["FEWEST", "TOLERANCE", "ServerFigures"]
 
 TOLERANCE = 1.25
 FEWEST = 10
-"""Fewer events of a counter prove nothing."""
+"""The minimum number of events from which a counter counts as evidence."""
 _FEWEST_HOLDERS = 3
 _FULL_MACHINE = 0.95
 _SLOW_SYNC_WITHOUT_CORES_S = 0.01
 _FOR_A_CLIENT, _FOR_A_FAILURE = 8, 4
-"""The most requests beside the operations: to set up a connection, and after an error or a missing record."""
+"""The maximum extra requests for setting up one connection, and after one error or missing record."""
 _NOTES_A_SECOND, _FOR_A_SAMPLE = 6, 2
 _FOR_A_GENERATOR = 50
-"""The most requests of a load generator for the notes about its table, and for its checks."""
+"""The maximum requests that a load generator sends for table metadata and checks."""
 
 
 def _is_write(operation: Breakdown) -> bool:
@@ -43,7 +45,10 @@ def _is_write(operation: Breakdown) -> bool:
 
 @dataclass(frozen=True)
 class ServerFigures:
-    """What the rules for servers work with. ``spent`` is the result of ``server_time``."""
+    """The client and server metrics that the diagnosis rules use for databases other than TiKV.
+
+    ``spent`` is the result of ``server_time``.
+    """
 
     run: Figures
     counters: Counters
@@ -52,7 +57,7 @@ class ServerFigures:
 
     @property
     def knows_writes(self) -> bool:
-        """Whether all that a write waits for is measured. Only samples show a wait for replicas."""
+        """Whether all waits of a write are measured. Waits for replicas appear only in session samples."""
         if self.waits.samples:
             return True
         return self.setup.copies == 1 and (self.setup.syncs is False or "sync_s" in self.counters.growth)
@@ -67,14 +72,14 @@ class ServerFigures:
 
     @cached_property
     def own_share(self) -> float:
-        """The share of the server's work that is that of this phase or shard; 0 if that is not known."""
+        """The fraction of the server's work that this phase or shard caused, or 0 if unknown."""
         requests = self.counters.of("requests")
         if self.run.is_whole:
             return 1 - self.others("requests") / (requests or 1)
         return min(1.0, self.run.operations / requests) if requests else 0.0
 
     def others(self, counter: str) -> float:
-        """How many of the ``requests`` or ``writes`` at least were not ours."""
+        """Return a lower bound for the server's ``requests`` or ``writes`` that came from other clients."""
         summary, counters = self.run.summary, self.counters
         factors = counters.requests_per_record
         ours = 0.0
@@ -100,12 +105,12 @@ class ServerFigures:
         return [call for call in self.run.calls if call.operation == operation.operation]
 
     def spent_ns(self, call: Call, *activities: str) -> float:
-        """The time of all these calls in these activities."""
+        """Return the total time that a statement spent in these server activities."""
         return sum(self.spent[call].get(activity, 0.0) for activity in activities)
 
     @cached_property
     def commands(self) -> dict[str, tuple[float, float]]:
-        """The count and the seconds of each command. ``EXEC`` is left out, because it includes those before it."""
+        """The count and total seconds of each Redis command. Excludes ``EXEC``, which includes the queued commands."""
         counts, seconds = self.counters.by_name("commands"), self.counters.by_name("command_s")
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
 
@@ -113,7 +118,7 @@ class ServerFigures:
 
     @cached_property
     def waits(self) -> Waits:
-        """The samples; none if they include sessions that are not those of these figures."""
+        """The sampled session waits. Empty if they include sessions of other shards or programs."""
         waits, run = self.counters.waits, self.run
         if waits is None or not run.is_whole or self.has_namesakes:
             return Waits()
@@ -121,7 +126,7 @@ class ServerFigures:
 
     @property
     def has_namesakes(self) -> bool:
-        """Whether the sampled sessions were busy for much longer than our clients, so others have the same name."""
+        """Whether other programs use the same session name: the sampled sessions were far busier than the clients."""
         waits, run = self.counters.waits, self.run
         if (
             waits is None
@@ -133,13 +138,13 @@ class ServerFigures:
 
     @property
     def holder(self) -> str:
-        """What the holders of locks mostly did; empty if that is not known."""
+        """The most common activity of sessions that held locks, or an empty string if unknown."""
         holders = self.waits.holders
         return max(holders, key=holders.__getitem__) if sum(holders.values()) >= _FEWEST_HOLDERS else ""
 
     @property
     def commits(self) -> float:
-        """How many commits have written something. A server's count may include other clients, and so be too high."""
+        """The estimated number of commits that wrote data. The server's own count may include other clients."""
         calls = self.run.summary.calls.values()
         transactions = sum(each.transactions or each.calls for each in calls if each.bytes_written)
         return max(1.0, min(self.counters.of("writes") or math.inf, transactions or self.writes))
@@ -148,7 +153,7 @@ class ServerFigures:
 
     @property
     def machine_busy(self) -> float:
-        """The share of the cores that were in use; 0 if the server has another machine than the client."""
+        """The machine's CPU utilisation, or 0 if the server is not on the client's machine."""
         return self.counters.of("machine_busy_ticks") / (self.counters.of("machine_ticks") or 1)
 
     @property
@@ -157,5 +162,5 @@ class ServerFigures:
 
     @property
     def slow_sync_ns(self) -> float:
-        """From this time on, a sync is slow. On a full machine, a thread also waits for a core after each sync."""
+        """The threshold for a slow sync. It is higher on a saturated machine, where a thread then waits for a core."""
         return (_SLOW_SYNC_WITHOUT_CORES_S if self.is_machine_full else SLOW_SYNC_S) * NS_PER_SECOND

@@ -1,7 +1,7 @@
-"""Explains the largest part of the time, on all databases but TiKV. Each part has its rules.
+"""Finds the cause of the largest latency component, for all databases except TiKV.
 
-A rule is asked only about its part of one kind of operation. It says whether that part is unusual, and why. A large
-part alone is no finding, because a healthy run has one too.
+Each component has its own rules. A rule examines that component of one operation type, and reports whether it is
+unusual and why. A large component alone is not a finding, because a healthy run has one too.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["events", "server_causes"]
 
 _NOTABLE_OPERATION = 0.1
-"""Operations with a smaller share of all time are not explained."""
+"""The minimum fraction of total time for which an operation type is diagnosed."""
 
 
 def _large_results(server: ServerFigures, operation: Breakdown) -> Blame | None:
@@ -72,11 +72,11 @@ _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
     UNDIVIDED: (wait_rules.full_pooler, *_OF_WORK, _round_trips),
     ("scenario",): (),
 }
-"""The parts that are explained together, and their rules. The first one that finds something is used."""
+"""The rules for each group of latency components. The first rule that returns a finding wins."""
 
 
 class _Share(NamedTuple):
-    """The time of all operations of one kind in one group of parts."""
+    """The total time that one operation type spent in one group of latency components."""
 
     ns: float
     operation: Breakdown
@@ -84,13 +84,16 @@ class _Share(NamedTuple):
 
     @property
     def is_large(self) -> bool:
-        """The client's wait for a core tells about its machine. It may hide a cause, but not a small one."""
+        """Whether these components are a notable fraction of the service time.
+
+        The client's CPU wait could mask a cause, so it is discounted, but by at most half of the service time.
+        """
         service_ns = self.operation.service_ns
         return self.operation.of(*self.parts) >= NOTABLE * max(service_ns / 2, service_ns - self.operation.of("core"))
 
 
 def events(counters: Counters) -> tuple[Finding, ...]:
-    """What has happened to the records. It counts in a phase of any length."""
+    """Return findings for restarts, evictions and schema changes. These are reported even for a short phase."""
     found = []
     if counters.restarted:
         evidence = f"{', '.join(counters.restarted)} has restarted during this phase"
@@ -115,7 +118,7 @@ def events(counters: Counters) -> tuple[Finding, ...]:
 
 
 def server_causes(server: ServerFigures) -> list[Blame]:
-    """The causes, the most important first."""
+    """Apply the server diagnosis rules, and return the causes in order of importance."""
     run = server.run
     asked = [each for each in run.breakdowns if each.operation in run.focus] or [
         each
@@ -141,14 +144,16 @@ def server_causes(server: ServerFigures) -> list[Blame]:
 
 
 def _shares(operations: Iterable[Breakdown]) -> list[_Share]:
-    """The largest first."""
+    """Return the time of each operation type in each group of latency components, largest first."""
     shares = (_Share(each.of(*parts) * each.count, each, parts) for each in operations for parts in _RULES)
     return sorted(shares, key=lambda share: -share.ns)
 
 
 def _explained(shares: Sequence[_Share], server: ServerFigures) -> list[Blame]:
-    """The cause of the largest share that has one. A full client may be only the victim of a busy machine, so the
-    search goes on after that finding."""
+    """Return the cause of the largest latency component that a rule can explain.
+
+    The search continues after finding a saturated client, which may only be a symptom of a busy machine.
+    """
     causes: list[Blame] = []
     for share in shares:
         cause = _by_rules(share, _RULES[share.parts], server)
@@ -169,7 +174,7 @@ def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerFigures) -> Bl
 
 
 def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
-    """Locks are held for as long as the other parts of their holders take. So the largest of these is explained."""
+    """Find out why locks are held so long, by diagnosing the largest other latency component of their holders."""
     holder = server.holder
     if not lock_rules.may_follow_from_calls(server, locks.operation):
         return []
@@ -188,7 +193,7 @@ def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
 
 
 def other_traffic(server: ServerFigures) -> Finding | None:
-    """The server receives more requests than we send."""
+    """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.run
     in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
     for counter in ("requests", "writes") if run.is_whole and counters.seconds else ():
@@ -199,7 +204,7 @@ def other_traffic(server: ServerFigures) -> Finding | None:
 
 
 def busy_machine(server: ServerFigures) -> Finding | None:
-    """The server shares the client's machine, which has no core left. More clients would not help."""
+    """Detect that the server and client share a saturated machine, so that more clients would not help."""
     run = server.run
     has_its_rate = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
     if has_its_rate or not server.counters.servers or has_outage(run.summary):

@@ -1,7 +1,7 @@
-"""Finds out what a server did for each of our calls, as the time in each ``Activity``.
+"""Attributes a server's time to the benchmark's statements, for each ``Activity``.
 
-A database supplies this in two forms, which may be mixed: samples of our sessions, and counters of time. Counters
-include other clients, so nothing gets more time than the client's clock has measured for it.
+A database provides session samples, time counters, or both. Counters include other clients, so no statement is assigned
+more time than the client measured for it.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ __all__ = ["call_of_command", "calls_with_words", "is_of_driver", "server_time",
 Key = TypeVar("Key")
 
 _FEWEST_HITS = 5
-"""Sessions must be found so often in a part. Otherwise a quiet run could owe a finding to chance."""
+"""The minimum number of session samples in a latency component. With fewer, a finding could be due to chance."""
 _OF_WRITES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
 _ONLY_WRITING = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _ONLY_READING = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
@@ -39,11 +39,11 @@ _TIMERS = {
     "lock_s": Activity.ROW_LOCK,
     "miss_s": Activity.DISK_READ,
 }
-"""The counters of the calls' time. ``sync_s`` is none, because many commits wait for one sync."""
+"""The activity that each time counter measures. Excludes ``sync_s``, because many commits wait for one sync."""
 
 
 def server_time(server: ServerFigures) -> Spent:
-    """For each call, the time of all its executions in each activity."""
+    """Return each statement's total time in each server activity."""
     spent: Spent = {call: defaultdict(float) for call in server.run.calls}
     _add_statements(spent, server)
     _add_samples(spent, server)
@@ -60,8 +60,11 @@ def server_time(server: ServerFigures) -> Spent:
 
 
 def _add_statements(spent: Spent, server: ServerFigures) -> None:
-    """Add the times that a server knows for each statement. If several calls may have sent a statement, they share its
-    time in proportion to their unexplained time. So ``select`` and ``begin``, which fit many calls, come last."""
+    """Add the server's per-statement timings to ``spent``.
+
+    If several calls match a statement, they split its time in proportion to their unexplained time. ``select`` and
+    ``begin`` match many calls, and so come last.
+    """
     counters = server.counters
     executions = counters.by_name("executions")
     for words in sorted(executions, key=lambda words: {"select": 1, "begin": 2}.get(words, 0)):
@@ -76,7 +79,7 @@ def _add_statements(spent: Spent, server: ServerFigures) -> None:
 
 
 def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
-    """The calls that may have sent a statement with these words."""
+    """Return the calls that may have sent the statement with this normalised text."""
     if words == "begin":
         beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
@@ -88,7 +91,7 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
 
 
 def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
-    """How often these calls can have sent a statement. Further executions are those of other programs or shards."""
+    """Return how often a call can at most have sent a statement. Any excess comes from other programs or shards."""
     if len(call.texts) > 1:
         statements = server.run.summary.calls[call.operation].statements
         return sum(statements[text].count for text in call.texts if words_of(text) == words)
@@ -99,7 +102,7 @@ def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
 
 
 def _add_samples(spent: Spent, server: ServerFigures) -> None:
-    """Add the sampled time of each activity. What the times of statements have already told is not counted twice."""
+    """Add the sampled time of each activity, except for what the per-statement timings already cover."""
     sampled: Spent = {call: defaultdict(float) for call in spent}
     waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
     hits: Counter[str] = Counter()
@@ -117,7 +120,7 @@ def _add_samples(spent: Spent, server: ServerFigures) -> None:
 
 
 def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, ns: float) -> None:
-    """Add what the samples have missed of a counter's time. They took it for work, if they saw it at all."""
+    """Add the part of a time counter that session sampling missed, or misclassified as running."""
     calls = _candidates(server.run.calls, activity, "")
     if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
         return
@@ -134,7 +137,7 @@ def _add_instead_of_work(times: dict[str, float], activity: Activity, ns: float,
 
 
 def timed_sync_ns(server: ServerFigures) -> float:
-    """The mean time of a sync by the server's clock; 0 if it has none, or has hardly synced."""
+    """Return the mean sync duration that the server measured, or 0 if it timed too few syncs."""
     counters = server.counters
     count = counters.of("syncs")
     if "syncs" not in counters.growth and server.run.is_whole:
@@ -143,7 +146,7 @@ def timed_sync_ns(server: ServerFigures) -> float:
 
 
 def _add_syncs(spent: Spent, server: ServerFigures) -> None:
-    """A write waits for the sync in progress, if there is one, and then for its own."""
+    """Add the estimated log sync waits of commits. A write waits for any sync in progress, and then for its own."""
     counters, sync_ns = server.counters, timed_sync_ns(server)
     if not sync_ns or server.setup.syncs is False:
         return
@@ -156,7 +159,7 @@ def _add_syncs(spent: Spent, server: ServerFigures) -> None:
 
 
 def _add_commands(spent: Spent, server: ServerFigures) -> None:
-    """The time of a server that does one command at a time. Each call that is there meanwhile waits for the command."""
+    """Add execution and queueing time for a single-threaded server, where each command delays all pending calls."""
     run, counters = server.run, server.counters
     rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
     for name, (count, seconds) in server.commands.items():
@@ -175,19 +178,19 @@ def _add_commands(spent: Spent, server: ServerFigures) -> None:
 
 
 def is_of_driver(server: ServerFigures, command: str) -> bool:
-    """Whether our driver may have sent a command, for a built-in workload or for calls on keys."""
+    """Return whether the driver itself may have sent a Redis command, for a built-in workload or key-value calls."""
     has_own_commands = any(counts.statements and not counts.key_calls for counts in server.run.summary.calls.values())
     return not has_own_commands and _OF_RECORDS.fullmatch(command) is not None
 
 
 def call_of_command(calls: Sequence[Call], name: str) -> Call | None:
-    """The call that sends a command, such as ``GET`` or ``XINFO STREAM``."""
+    """Return the scenario call that sends a Redis command, such as ``GET`` or ``XINFO STREAM``."""
     first_word = re.split(r"[ |]", name)[0]
     return next((call for call in calls if call.text.upper().split(" ")[0] == first_word), None)
 
 
 def _candidates(calls: Sequence[Call], activity: str, statement: str) -> Sequence[Call]:
-    """The calls that may have had a wait."""
+    """Return the calls to which a wait in this activity and statement may belong."""
     found = [call for call in calls if statement in call.texts]
     if not found and activity in _OF_WRITES:
         found = [call for call in calls if call.operation not in READING_KINDS]

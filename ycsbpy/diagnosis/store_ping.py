@@ -1,6 +1,6 @@
-"""Measures the bare round trip to a store, at the address of its requests.
+"""Measures the network round trip to a store's gRPC port with HTTP/2 pings.
 
-It uses the pings of HTTP/2. A gRPC server may end a connection at the fourth ping, so each connection sends three.
+A gRPC server may close a connection at the fourth ping, so each connection sends three.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 __all__ = ["round_trip_s"]
 
 _GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
-"""The preface, and an empty frame of settings."""
+"""The HTTP/2 connection preface and an empty SETTINGS frame."""
 _PING, _ANSWER = (bytes([0, 0, 8, 6, flags, 0, 0, 0, 0]) + b"ycsbpy.." for flags in (0, 1))
 _CONNECTIONS, _PINGS_OF_CONNECTION, _ENOUGH_S = 2, 3, 0.3
 
 
 def round_trip_s(address: str, tls: TlsFiles | None) -> float:
-    """The fastest of a few; 0 if the store does not answer."""
+    """Ping a store several times and return the fastest round trip, or 0 if the store does not respond."""
     times_s: list[float] = []
     with suppress(OSError, ValueError):
         for _ in range(_CONNECTIONS):

@@ -1,4 +1,4 @@
-"""When TiKV acknowledges a write, and the few of its settings that decide figures."""
+"""Summarises a TiKV cluster's write durability, and the few settings that most affect performance."""
 
 from __future__ import annotations
 
@@ -15,12 +15,13 @@ if TYPE_CHECKING:
 __all__ = ["setup_of_stores"]
 
 _SYNC = "raftstore.sync-log"
-"""Only embedded stores and TiKV before 5.0 have it. Later versions always sync."""
+"""The setting that can disable Raft log syncs. Only embedded stores and TiKV before 5.0 have it; later ones always
+sync."""
 _SETTINGS = ("stores", "storage.block-cache.capacity", "raftstore.store-pool-size", "raftstore.apply-pool-size")
 
 
 def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | None:
-    """``wanted_replicas`` is the number of voters that PD gives each Region, if there are enough stores."""
+    """Summarise the stores' durability and main settings. ``wanted_replicas`` is PD's configured voters per Region."""
     if not stores:
         return None
     facts, replicas = overview(stores), min(wanted_replicas, len(stores))

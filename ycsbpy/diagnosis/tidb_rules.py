@@ -1,7 +1,7 @@
-"""The rules for the time that a statement spends in TiDB, in PD and in the stores.
+"""Diagnosis rules for the time that a statement spends in TiDB, PD and the TiKV stores.
 
-From SQL alone, it is known how long a statement waited for the stores, but not for which or why. With PD's address, the
-rules for TiKV apply, and each store's figures include the requests as TiDB has timed them, named ``tidb.KIND``.
+SQL alone shows how long a statement waited for the stores, but not for which store or why. With PD's address, the TiKV
+rules also apply, and each store's metrics include TiDB's request timings, named ``tidb.KIND``.
 """
 
 from __future__ import annotations
@@ -34,19 +34,22 @@ if TYPE_CHECKING:
 __all__ = ["BEHIND", "in_cluster", "old_versions", "quota", "retries", "slow_timestamps"]
 
 BEHIND = ("tidb", *BEHIND_TIDB, *IN_STORES)
-"""These parts are explained together, because TiDB does not time all its calls to the stores."""
+"""The latency components in TiDB and TiKV. They are diagnosed together, because TiDB does not time all store calls."""
 
 _COMPARED = (*READS, "kv_prewrite", "kv_commit")
-"""Not the requests for locks, which also wait for their holders."""
+"""The request types by which stores are compared. Excludes lock requests, which also wait for lock holders."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
 _WITHOUT_CORES, _NEARLY_FULL = 4, 0.85
-"""On a machine that is nearly full, each step from one process to the next also waits for a core."""
+"""The factor that raises latency thresholds on a busy machine, and the utilisation from which it applies.
+
+On a busy machine, each hop between processes also waits for a core.
+"""
 _LOCKING = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _FEW_KEYS = 30
 _MANY_VERSIONS = 3000
 _MOST_WRITES = 0.8
 _SLOWER_THAN_SERVERS = 10
-"""A statement in TiDB makes calls over the network, so it counts as slow only at this multiple of the usual limit."""
+"""The factor by which TiDB's slow-statement threshold exceeds the usual one, because its statements use the network."""
 
 
 def _time(server: ServerFigures, operation: Breakdown, *parts: str) -> Time:
@@ -58,8 +61,11 @@ def _doubt(server: ServerFigures) -> int:
 
 
 def slow_timestamps(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """PD answers from memory, so a timestamp should take no longer than a round trip. TiDB does not show the wait of a
-    query, which needs a timestamp too, unless it reads one row by its key."""
+    """Detect slow timestamp requests from TiDB to PD, which serves them from memory.
+
+    A timestamp should take about one round trip. TiDB does not report this wait for queries, although all except point
+    reads need a timestamp.
+    """
     counters, time = server.counters, _time(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.by_name("timestamp_s").values())
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
@@ -75,21 +81,21 @@ def slow_timestamps(server: ServerFigures, operation: Breakdown) -> Blame | None
 
 
 def quota(server: ServerFigures, operation: Breakdown) -> Blame:
-    """TiDB holds statements back, because their resource group has used up its request units."""
+    """Report that TiDB throttles statements because their resource group has used up its request units."""
     evidence = f"{share_text(_time(server, operation, 'quota'))} is spent waiting for request units"
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
     return Blame(Finding("resource_group", "Resource group", evidence, advice))
 
 
 def retries(server: ServerFigures, operation: Breakdown) -> Blame:
-    """TiDB pauses before it repeats requests to the stores."""
+    """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = f"{share_text(_time(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
     return Blame(Finding("retries", "Retries", evidence, suspects(*causes, test="See BACKOFF_TYPES in the slow log")))
 
 
 def old_versions(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """The stores step over many versions that were deleted or replaced, and that garbage collection has not removed."""
+    """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.STORE_READ))
     skipped = rows_per_call(server, call, "skipped_rows")
     if skipped < _MANY_VERSIONS or server.spent_ns(call, Activity.STORE_READ) < NOTABLE * call.operation_ns:
@@ -100,7 +106,7 @@ def old_versions(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """The most important cause in the stores or in TiDB's nodes."""
+    """Return the most important bottleneck in the TiKV stores or the TiDB nodes."""
     if not server.counters.is_tidb:
         return None
     run, found = server.run, [_full_node(server)]
@@ -114,7 +120,7 @@ def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def _slow_commits(server: ServerFigures, operation: Breakdown) -> Finding | None:
-    """Small commits take long in the stores."""
+    """Detect small commits that take long in the stores."""
     counters, time = server.counters, _time(server, operation, "store_writes")
     commits = counters.of("commits")
     each_ns = sum(counters.by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
@@ -142,7 +148,7 @@ def _slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None
 
 
 def _full_node(server: ServerFigures) -> Finding | None:
-    """A node of TiDB uses all its cores."""
+    """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
     used = {node: cpu_s / counters.seconds for node, cpu_s in counters.by_name("node_cpu_s").items()}
     cores = counters.by_name("node_cores")
@@ -164,7 +170,7 @@ def _slow_syncs(server: ServerFigures) -> Finding | None:
 
 
 def _slow_store(server: ServerFigures) -> Finding | None:
-    """TiDB waits much longer for one store than it would for the others."""
+    """Detect a store for which TiDB waits much longer than for the others."""
     run, factor = server.run, max(2, _doubt(server))
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for store in run.stores for kind in _COMPARED
@@ -192,8 +198,10 @@ def _slow_store(server: ServerFigures) -> Finding | None:
 
 
 def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
-    """How long the other stores take for a kind of request. If they get only few of them, as those for TiDB's own
-    tables, then only the way to the stores and back is compared."""
+    """Estimate the latency that the other stores would have for one request type.
+
+    If they get few such requests, for example only for TiDB's system tables, only the network time is compared.
+    """
     seen = f"tidb.{kind}"
     if alike := [other for other in others if other.count(seen) >= max(FEWEST, store.count(seen) / 5)]:
         return median(other.mean_ns(seen) for other in alike)
@@ -207,8 +215,11 @@ def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
 
 
 def _hot_store(server: ServerFigures) -> Finding | None:
-    """One store gets nearly all inserts, or so many requests that they queue. Stores that share a machine share its
-    cores too, so only inserts count there: they go on to one Region even if the table has many."""
+    """Detect a store that gets nearly all inserts, or so many requests that they queue.
+
+    Stores on one machine share its cores, so there only inserts count: ascending keys go to one Region even if the
+    table has many.
+    """
     run, counters = server.run, server.counters
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}
     store = max(writes, key=writes.__getitem__)

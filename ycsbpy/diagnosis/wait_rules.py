@@ -1,7 +1,7 @@
-"""The rules for what our calls wait for in a server, apart from locks: the log, replicas, the disk and queues.
+"""Diagnosis rules for server waits other than locks: the log, replicas, the disk and queues.
 
-A large share of the time does not prove a slow disk or replica, because a commit has little else to do. So these rules
-also need a long wait.
+A large fraction of the time does not prove a slow disk or replica, because a commit has little else to do. So these
+rules also require a long absolute wait.
 """
 
 from __future__ import annotations
@@ -25,17 +25,21 @@ __all__ = ["cache_misses", "full_pooler", "inner_locks", "slow_replicas", "slow_
 
 _MOSTLY = 0.5
 _COLD_PAGES = 500
-"""A server reads about so many pages of its own after a start, or for new connections."""
+"""The approximate number of system pages that a server reads after startup or for new connections."""
 
 
 def _time(server: ServerFigures, operation: Breakdown, part: str) -> Time:
-    """A part of an operation's time, with the waits for locks if their holders are in that part."""
+    """Return one component of an operation's latency, plus its lock waits if the holders were mostly in that
+    component."""
     parts = (part, "lock_waits") if server.waits.share_of_holders_in(part) >= _MOSTLY else (part,)
     return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _for_a_commit_ns(server: ServerFigures, operation: Breakdown, part: str) -> float:
-    """The mean wait. It is 0 if it may be one for a core: the machine is full, and some operations were quick."""
+    """Return the mean wait per commit in one latency component.
+
+    Returns 0 if CPU contention may explain the wait: the machine is saturated, and some operations were fast.
+    """
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
     if server.is_machine_full and fastest_ns < server.slow_sync_ns:
         return 0.0
@@ -43,7 +47,7 @@ def _for_a_commit_ns(server: ServerFigures, operation: Breakdown, part: str) -> 
 
 
 def slow_syncs(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """Writes wait for syncs that take long. If the server does not count them, a commit waits for two at most."""
+    """Detect writes that wait for slow log syncs. Without a sync counter, assume at most two syncs per commit."""
     if server.setup.syncs is False:
         return None
     time, counters = _time(server, operation, "log"), server.counters
@@ -64,7 +68,7 @@ def slow_syncs(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def slow_replicas(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """Commits wait long for synchronous replicas."""
+    """Detect commits that wait long for synchronous replicas."""
     wait_ns = _for_a_commit_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_ns:  # a replica has to receive the write, and to sync it
         return None
@@ -76,13 +80,13 @@ def slow_replicas(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def cache_misses(server: ServerFigures, operation: Breakdown) -> Blame:
-    """Calls wait for pages from the disk."""
+    """Report the time that statements wait for pages to be read from disk."""
     time = _time(server, operation, "disk")
     return Blame(misses_in_cache("Cache misses", "pages", _missed(server), time, server.counters.cache_setting))
 
 
 def untimed_cache_misses(server: ServerFigures, _: Breakdown) -> Blame | None:
-    """Nothing tells the time of the misses, but every fourth record has had one."""
+    """Detect at least one cache miss per four records, on a server that does not time its misses."""
     counters = server.counters
     if "miss_s" in counters.growth or not _missed(server):
         return None
@@ -92,14 +96,14 @@ def untimed_cache_misses(server: ServerFigures, _: Breakdown) -> Blame | None:
 
 
 def _missed(server: ServerFigures) -> float:
-    """The share of the pages that were not in the cache; 0 if it is below a hundredth."""
+    """Return the server's cache miss ratio, or 0 if it is below 1 %."""
     misses = server.counters.of("misses")
     share = misses / max(1.0, misses, server.counters.of("pages"))
     return share if share >= 0.01 else 0.0
 
 
 def inner_locks(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """Sessions wait for each other inside the server. On a full machine, they do because the holder lacks a core."""
+    """Detect contention on the server's latches. Skipped on a saturated machine, where holders simply lack CPU."""
     time = _time(server, operation, "queues")
     if not server.waits.samples or time.share < _MOSTLY or server.is_machine_full:
         return None
@@ -108,7 +112,7 @@ def inner_locks(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def full_pooler(server: ServerFigures, _: Breakdown) -> Blame | None:
-    """A pooler has far fewer sessions in the server than we have calls in flight."""
+    """Detect a connection pooler with far fewer server sessions than there are calls in flight."""
     run, waits = server.run, server.waits
     sessions = waits.sessions + 1  # the sample itself takes one
     if not waits.has_pooler or not waits.samples or sessions > _MOSTLY * run.in_flight:

@@ -1,7 +1,7 @@
-"""The rules for the work that a statement or command makes the server do.
+"""Diagnosis rules for expensive statements and commands, such as full scans.
 
-No rule sends ``EXPLAIN``: planning can run a user's functions, which may write, and it takes locks. The counters of
-scans include other clients, so a statement is blamed only if its count and its time fit them.
+No rule sends ``EXPLAIN``, because planning takes locks and can run user functions that write. The scan counters include
+other clients, so a statement is blamed only if its count and duration match them.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ _WORKING = (
 )
 _MOSTLY, _STALLED = 0.5, 0.4
 _MANY_ROWS = 3000
-"""For one call. Fewer take about as long as the call itself, and planners rightly scan such tables."""
+"""The minimum rows per call for reporting a scan. Fewer cost about as much as the call, and are rightly scanned."""
 _WASTEFUL = 10
-"""Rows that are read for each one that is returned or changed."""
+"""The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
 _LEAST_ROW_NS, _MOST_ROW_NS = 15, 20_000
 _MIN_INNODB_ROW_NS, _MIN_LOCKED_ROW_NS = 40, 100
 _SLOW_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
 _NOTABLE_LOAD = 0.1
-"""If a command fills this share of a Redis server's time, the other commands wait for it."""
+"""The fraction of a Redis server's time from which one command noticeably delays the others."""
 _QUERY = re.compile(
     r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
 )
@@ -67,8 +67,10 @@ _INSTEAD_OF = {
 
 
 class _Reads(NamedTuple):
-    """The ``rows`` that the server has read in full scans of a ``table``, or by indexes. ``table`` is empty if it is
-    not known, and ``scans`` is ``None`` for indexes."""
+    """The number of rows that the server read in full scans of a table, or through indexes.
+
+    ``table`` is empty if unknown. ``scans`` is ``None`` for index reads.
+    """
 
     rows: float
     scans: float | None
@@ -79,7 +81,7 @@ class _Reads(NamedTuple):
 
 
 def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """The server reads far more rows than an operation needs."""
+    """Detect a statement for which the server reads far more rows than the operation needs."""
     counters = server.counters
     calls = sorted(server.calls_of(operation), key=lambda call: -server.spent_ns(call, *_WORKING))
     calls = [call for call in calls if _unblocked_ns(server, call) >= NOTABLE * _unblocked_ns(server, *calls)]
@@ -95,7 +97,7 @@ def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def _by_table(server: ServerFigures, counter: str) -> dict[str, float]:
-    """A counter for each table. Numbered tables are added up, if the calls name them only as a group."""
+    """Return a counter's value for each table. Numbered tables are summed if the statements name them as a group."""
     sums: dict[str, float] = {}
     for table, value in server.counters.by_name(counter).items():
         names = (name for name in (table, numbered_like(table)) for call in server.run.calls if _names(call, name))
@@ -105,7 +107,7 @@ def _by_table(server: ServerFigures, counter: str) -> dict[str, float]:
 
 
 def rows_per_call(server: ServerFigures, call: Call, counter: str) -> float:
-    """The mean of a counter that the server keeps for each statement."""
+    """Return the mean per execution of one of the server's per-statement row counters."""
     counters, calls = server.counters, server.run.calls
     ours = {words: rows for words, rows in counters.by_name(counter).items() if call in calls_with_words(calls, words)}
     if len(call.texts) > 1:
@@ -114,7 +116,7 @@ def rows_per_call(server: ServerFigures, call: Call, counter: str) -> float:
 
 
 def _counted_scan(server: ServerFigures, call: Call) -> Blame | None:
-    """TiDB counts the rows of each statement, and shows its plan."""
+    """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
     if rows < max(_MANY_ROWS * call.counts.count, _WASTEFUL * _rows_used(server, call)):
         return None
@@ -125,18 +127,18 @@ def _counted_scan(server: ServerFigures, call: Call) -> Blame | None:
 
 
 def _unblocked_ns(server: ServerFigures, *calls: Call) -> float:
-    """The time in which the server may have worked on these calls."""
+    """Return the time of these calls minus their known waits, which bounds the server's work on them."""
     return sum(call.ns - server.spent_ns(call, *(set(Activity) - set(_WORKING))) for call in calls)
 
 
 def _names(call: Call, table: str) -> bool:
-    """Whether a statement names a table. A statement that was cut may name any table."""
+    """Return whether a statement mentions a table. A truncated statement matches any table."""
     is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.text, re.IGNORECASE) is not None
     return bool(table) and (is_named or call.text.endswith(CUT))
 
 
 def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
-    """Whether this call can have read the rows, for no good reason, and whether that can explain its time."""
+    """Return whether this statement plausibly read the counted rows needlessly, given its count and duration."""
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
     count, rows = call.counts.count, _rows_of(call, reads)
@@ -155,8 +157,11 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
 
 
 def _is_own_scan(server: ServerFigures, call: Call, rows: float, fastest_ns: float) -> bool:
-    """Tell our scans from those of other sessions, which MySQL counts too. A wait for a core looks like work in the
-    samples, so even the fastest call must have had the time to read the ``rows``, unless the calls are clearly slow."""
+    """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
+
+    CPU waits look like work in the samples. So even the fastest call must have had time to read ``rows``, unless the
+    calls are clearly slow.
+    """
     if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
     working_ns = server.spent_ns(call, *_WORKING)
@@ -167,20 +172,20 @@ def _is_own_scan(server: ServerFigures, call: Call, rows: float, fastest_ns: flo
 
 
 def _reads_no_rows(server: ServerFigures, call: Call) -> bool:
-    """Whether a call only inserts values or commits, and no trigger is known."""
+    """Return whether a statement only inserts values or commits, with no known trigger."""
     is_insert = _PLAIN_INSERT.match(call.text) if call.text else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _triggers(server, call)
 
 
 def _rows_of(call: Call, reads: _Reads) -> float:
-    """Where the table is not known, further scans may be those of other statements."""
+    """Estimate the rows that a statement read. If the table is unknown, excess scans count for other statements."""
     if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + FEWEST**2:
         return reads.rows * call.counts.count / reads.scans
     return reads.rows
 
 
 def _rows_used(server: ServerFigures, call: Call) -> float:
-    """The most rows that the operations of a call have returned or changed."""
+    """Return an upper bound for the rows that a statement's operations returned or changed."""
     counts = server.run.summary.calls.get(call.operation)
     if counts is None:
         return call.operations * server.run.summary.batch * (500 if call.operation == "SCAN" else 1)
@@ -206,7 +211,10 @@ def _wasteful_reads(server: ServerFigures, call: Call, reads: _Reads) -> Blame:
 
 
 def _sampled_scan(server: ServerFigures, call: Call) -> Blame | None:
-    """MongoDB shows each user the plans of its operations, but its counters only to some, and only the primary's."""
+    """Detect a MongoDB collection scan from sampled query plans.
+
+    Every user can see their own plans, whereas the counters need a privilege and cover only the primary.
+    """
     ns, counts = server.spent_ns(call, Activity.SCAN), server.run.summary.calls.get(call.operation)
     if ns < max(_SLOW_NS / 5 * call.counts.count, _MOSTLY * server.spent_ns(call, *_WORKING)):
         return None
@@ -220,7 +228,7 @@ def _sampled_scan(server: ServerFigures, call: Call) -> Blame | None:
 
 
 def _only_source(call: Call) -> str:
-    """The table of a query or of MongoDB's command, if it names only one."""
+    """Return the table of a query or MongoDB command if there is exactly one, otherwise an empty string."""
     if call.is_on_documents:
         return "" if _JOINS.search(call.text) else call.text.split()[1].removesuffix(":")
     sources = set(_SOURCES.findall(call.text))
@@ -264,10 +272,12 @@ def _spills(server: ServerFigures, call: Call) -> str:
 
 
 def is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
-    """Whether calls that took this time together are slow by themselves, and not only because they queue. Then even
-    the fastest operation is slow, or they would be slow if they had all shared one core."""
+    """Return whether a statement with total time ``ns`` is inherently slow, not merely queued.
+
+    That holds if even the fastest operation is slow, or if the calls would be slow had they all shared one core.
+    """
     summary = server.run.summary
-    if summary.phase == "load" and summary.calls:  # a statement inserts a whole block
+    if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
         return False
     count, elapsed_ns = call.counts.count * summary.batch, summary.elapsed_ns
     if ns < _SLOW_NS * count:
@@ -281,7 +291,7 @@ def is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
 
 
 def slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """The server works long on a statement, and no counter says why."""
+    """Detect a statement that runs long in the server for a reason that no counter shows."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *_WORKING))
     ns = server.spent_ns(call, *_WORKING)
     if server.commands or not is_slow(server, call, ns):
@@ -300,7 +310,7 @@ def slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
 
 
 def sleep(server: ServerFigures, operation: Breakdown) -> Blame:
-    """A statement sleeps in the server, or something that it calls does."""
+    """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.SLEEP))
     each_ns = server.spent_ns(call, Activity.SLEEP) / call.counts.count
     evidence = f"{call.name} sleeps in the server for {duration(each_ns)}"
@@ -311,11 +321,11 @@ def sleep(server: ServerFigures, operation: Breakdown) -> Blame:
 
 
 def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """Calls are slow, and nothing that was measured says why."""
+    """Detect slow calls that no measurement explains."""
     summary, calls = server.run.summary, server.calls_of(operation)
     call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
     ns = min(call.ns, operation.of(*UNDIVIDED) * operation.count)
-    if silent_ns(summary) or has_outage(summary):  # the headline tells these
+    if silent_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _stalls(server, operation):
         causes = ["a pause of the server (checkpoint, snapshot)", "throttling", "lost packets"]
@@ -334,7 +344,7 @@ def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | Non
 
 
 def _stalls(server: ServerFigures, operation: Breakdown) -> str:
-    """The evidence that very slow operations take much of the time; empty if they do not."""
+    """Return evidence that stalls take much of an operation type's time, or an empty string."""
     series = server.run.summary.series.get(operation.operation)
     if series is None:
         return ""
@@ -346,9 +356,12 @@ def _stalls(server: ServerFigures, operation: Breakdown) -> str:
 
 
 def slow_command(server: ServerFigures, operation: Breakdown) -> Blame | None:
-    """Redis does one command at a time, so the clients' times name the victims. Its own times name the cause."""
+    """Detect a slow Redis command from the server's command statistics.
+
+    Client timings cannot identify it, because Redis runs one command at a time and all others wait.
+    """
     run, counters, commands = server.run, server.counters, server.commands
-    if counters.record_bytes >= MANY_BYTES:  # another rule says that
+    if counters.record_bytes >= MANY_BYTES:  # `large_results` reports this
         return None
     slow = {name: seconds for name, (count, seconds) in commands.items() if seconds / count >= _SLOW_COMMAND_NS / 2e9}
     if not slow or not counters.seconds:
