@@ -27,7 +27,7 @@ __all__ = [
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
 MISSED_OBJECTIVE = "a missed objective"
-"""The stop reason for a run that has missed an SLO for too long."""
+"""Stop reasons: the user interrupted the run, nothing has succeeded for too long, or an SLO was missed for too long."""
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"

@@ -4,6 +4,7 @@ Each part can be used alone in a custom workload or generator, and samples in na
 parts to properties. The result is validated, reported and reproducible like a property file, and runs in the native
 engine with no Python code per operation.
 
+    import ycsbpy
     from ycsbpy.workload import compose as parts
 
     properties = parts.compose(

@@ -1,7 +1,7 @@
 r"""Reads and writes ycsbpy's trace format, which has one JSON object per line.
 
 Each line that ycsbpy writes includes the format version, so any subset of the lines is a valid trace. Strings are
-UTF-8, and ``\\udc80`` to ``\\udcff`` stand for other bytes. Version 1 wrote each byte as one character; its lines are
+UTF-8, and ``\udc80`` to ``\udcff`` stand for other bytes. Version 1 wrote each byte as one character; its lines are
 ASCII and have a ``number``, which distinguishes them from hand-written lines.
 """
 
