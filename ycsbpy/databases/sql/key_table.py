@@ -1,9 +1,9 @@
-"""The table in which an SQL server keeps the keys and values of a scenario, and the statements on it.
+"""The SQL table behind a scenario's key-value API, and the statements on it.
 
-Each write gives its rows a new random version, by which a transaction notices the changes of others. A row whose value
-is NULL only holds the lock of an absent key, and is deleted before the commit.
+Each write gives its rows a new random version, which lets a transaction detect concurrent changes. A row with a NULL
+value only locks an absent key, and is deleted before the commit.
 
-The table is created when a call on keys needs it, so a scenario with only ``db.sql`` never gets one.
+The table is created at the first key-value call, so a scenario that uses only ``db.sql`` never gets one.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
@@ -33,14 +33,14 @@ if TYPE_CHECKING:
 __all__ = ["KeyTable", "Stored", "fits_one_statement"]
 
 _KEY_BYTES = 2048
-"""The indexes of PostgreSQL and InnoDB take little more."""
+"""The maximum key length, which is a little below the index limits of PostgreSQL and InnoDB."""
 _DEFINITIONS = {
     POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION} BIGINT NOT NULL)",
     MYSQL: f"(k VARBINARY({_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION} BIGINT NOT NULL) ENGINE=InnoDB",
 }
 _MOST_ROWS = 256
 _MOST_BYTES = 1 << 20
-"""Both for one statement, unless it has a single row."""
+"""The maximum data size of one statement, unless it has only one row."""
 _NO_LIMIT = 2**62
 _DUPLICATE = ("unique_violation", "dup_entry")
 
@@ -52,13 +52,16 @@ class Stored(NamedTuple):
 
 
 class KeyTable:
-    """The statements on the table with a scenario's keys and values. Each call takes the session or the transaction
-    that sends its statements. Keys are passed in their order, so that two statements lock them in the same one."""
+    """Reads and writes a scenario's key-value table.
+
+    Each method takes the session or transaction that sends its statements. Keys must be sorted, so that all statements
+    lock them in the same order.
+    """
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog, name: str) -> None:
         self._dialect, self._catalog, self._name = dialect, catalog, name
         self._quoted = ""
-        """The name in statements; empty until the table is known to exist."""
+        """The quoted table name; empty until the table is known to exist."""
         self._preparing: asyncio.Task[None] | None = None
 
     # -- the table
@@ -81,7 +84,8 @@ class KeyTable:
         self._quoted = self._dialect.qualified(layout.name)
 
     async def _exists(self, session: SqlSession) -> bool:
-        """Create the table if it is missing, unless the session only reads. All callers wait for one attempt."""
+        """Create the table if it is missing and the session may write, and return whether it exists. Concurrent callers
+        share one attempt."""
         if not self._quoted and (layout := self._catalog.last_layout(self._name)).exists:
             self._use(layout)
         if self._quoted or session.sessions.only_reads:
@@ -95,10 +99,12 @@ class KeyTable:
         return True
 
     async def _send(self, session: SqlSession, text: str, values: Sequence[object], marks: str = "") -> Rows:
-        """Send one statement. ``text`` has the places ``{table}`` and ``{marks}``. Statements that differ in the marks
-        count as one."""
+        """Fill a statement template with the table name and the placeholders, and send it.
+
+        Statements that differ only in their number of placeholders share one entry in the report.
+        """
         if not self._quoted and not await self._exists(session):
-            session.sessions.statement(_filled_in(text, "missing", marks))  # refuses a write
+            session.sessions.statement(_filled_in(text, "missing", marks))  # raises for a write
             return Rows()
         whole = _filled_in(text, self._quoted, marks)
         statement = session.sessions.known.get(whole)
@@ -109,12 +115,12 @@ class KeyTable:
     # -- reads
 
     async def value(self, session: SqlSession, key: bytes) -> bytes | None:
-        """The value of a key. This is the most frequent call, and needs no version."""
+        """Return a key's value, or ``None``. This is the most frequent call, so it skips the version."""
         rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
         return rows[0][0] if rows else None
 
     async def read(self, session: SqlSession, keys: Sequence[bytes], *, locks: bool = False) -> list[Stored]:
-        """The rows of those keys that exist."""
+        """Return the rows of the keys that exist, optionally locking them."""
         text = f"SELECT k, v, {VERSION} FROM {{table}}{self._dialect.index_hint} WHERE k IN {{marks}}"
         if locks:
             text += " ORDER BY k FOR UPDATE"
@@ -148,11 +154,12 @@ class KeyTable:
         await self._insert(session, values, self._dialect.on_conflict(["k"], ["v", VERSION]))
 
     async def occupy(self, session: SqlSession, keys: Sequence[bytes]) -> None:
-        """Lock keys that seem to be absent, by rows without a value. A key that exists by now is only locked."""
+        """Lock apparently absent keys by inserting rows with a NULL value. A key that exists by now is locked, but not
+        changed."""
         await self._insert(session, dict.fromkeys(keys), self._dialect.on_conflict(["k"], ["k"]))
 
     async def replace(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
-        """Write the value if the key has the expected one, and return whether it had."""
+        """Write ``value`` if the key has the ``expected`` value, and return whether it was written."""
         text = f"UPDATE {{table}} SET v = $1, {VERSION} = $2 WHERE k = $3 AND v = $4"
         return bool((await self._send(session, text, [value, _new_version(), key, expected])).changed)
 
@@ -170,8 +177,11 @@ class KeyTable:
             await self._send(session, text, parameters, _marks_for_rows(len(keys)))
 
     async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
-        """Send a statement for some keys, in parts if they are many. The last key is repeated up to a power of two, so
-        that few statements are prepared."""
+        """Send a statement for a list of keys, in chunks.
+
+        Each chunk is padded to a power of two by repeating its last key, which limits the number of prepared
+        statements.
+        """
         rows = Rows()
         for first in range(0, len(keys), _MOST_ROWS):
             part = list(keys[first : first + _MOST_ROWS])
@@ -185,7 +195,7 @@ def fits_one_statement(values: Mapping[bytes, bytes | None]) -> bool:
 
 
 def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
-    """The keys of each statement."""
+    """Split the keys into chunks that each fit into one statement."""
     part: list[bytes] = []
     part_bytes = 0
     for key, value in values.items():
@@ -211,10 +221,11 @@ def _marks_for_keys(count: int) -> str:
 
 @cache
 def _marks_for_rows(count: int) -> str:
-    """The first mark is the version of all rows."""
+    """Return the placeholders for a VALUES list of ``count`` rows, which share ``$1`` as their version."""
     return ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(count))
 
 
 def _new_version() -> int:
-    """It is not drawn with ``random``, which a scenario may have given the same seed in each process."""
+    """Generate a random row version. ``random`` is avoided, because a scenario may seed it identically in each
+    process."""
     return secrets.randbits(63)

@@ -1,4 +1,4 @@
-"""What is known about a table in the server. Somebody else may have made it."""
+"""Describes the structure of an SQL table, which may have been created by the user rather than by ycsbpy."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 __all__ = ["VERSION", "Column", "Design", "KeyIndex", "Layout", "TableName"]
 
 VERSION = "ycsbpy_version"
-"""The third column in a table of a scenario's keys and values (``key_table.py``)."""
+"""The name of the row version column in a scenario's key-value table (``key_table.py``)."""
 
 _OWN_TYPES = frozenset({"varchar", "character varying", "longtext"})
 
@@ -19,19 +19,19 @@ _OWN_TYPES = frozenset({"varchar", "character varying", "longtext"})
 class TableName(NamedTuple):
     name: str
     schema: str = ""
-    """In MySQL, a database. Without one, the server looks in the connection's."""
+    """The table's schema, or its database in MySQL. Empty means the connection's default."""
 
 
 class Column(NamedTuple):
     type: str
-    """In the server's words."""
+    """The column's type, as reported by the server."""
     holds_text: bool
-    """Whether it holds text or bytes, and not numbers or the like."""
+    """Whether the column has a text or binary type."""
     length: int | None
     is_padded: bool
-    """Whether the server returns shorter values filled up to ``length``."""
+    """Whether the server pads shorter values to ``length``."""
     is_required: bool
-    """Whether an insert fails without a value for it."""
+    """Whether an INSERT must supply a value for this column."""
 
 
 class KeyIndex(NamedTuple):
@@ -41,44 +41,45 @@ class KeyIndex(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Design:
-    """What the owner has given a table. The defaults are those of a table that ycsbpy creates."""
+    """A table's customisations, such as partitions, indexes and grants. The defaults describe a table created by
+    ycsbpy."""
 
     traits: tuple[str, ...] = ()
-    """What can change the figures, such as ``4 partitions by key``. A report names these."""
+    """The customisations that can affect performance, such as ``4 partitions by key``. Reports list them."""
     belongings: tuple[str, ...] = ()
-    """What else would be lost with the table, such as ``grants``."""
+    """Other customisations that a drop would lose, such as ``grants``."""
     engine: str = ""
     """MySQL's storage engine; empty if it is not known."""
     why_not_emptied: str = ""
-    """Why ``dropdata`` cannot keep the table, whatever its columns are."""
+    """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
     counts_inserts: bool = True
-    """False if triggers may pass rows on to child tables. The server does not count those rows as inserted."""
+    """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
     usual_traits: tuple[str, ...] = ()
-    """What a report names too, although a new table would also have it."""
+    """Features that reports list even though a table created by ycsbpy would also have them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """A table as the server has described it: its columns, its key and its design. The defaults are those of a table
-    that ycsbpy creates."""
+    """A table's columns, key and customisations, as read from the server. The defaults describe a table created by
+    ycsbpy."""
 
     name: TableName
     exists: bool = False
     columns: Mapping[str, Column] = field(default_factory=dict)
-    """By ``Dialect.column_name``. There are none if the user may not see them."""
+    """The columns, keyed by ``Dialect.column_name``; empty if the user may not see them."""
     key: KeyIndex = field(default_factory=KeyIndex)
     replaces: bool = True
-    """Whether an insert can replace a record. That needs a unique key, and the right to update."""
+    """Whether inserts can be upserts, which requires a unique key and the UPDATE privilege."""
     design: Design = field(default_factory=Design)
 
     @property
     def holds_keys(self) -> bool:
-        """Whether ycsbpy has created it for a scenario's keys and values."""
+        """Whether this is a key-value table that ycsbpy created for a scenario."""
         return self.columns.keys() == {"k", "v", VERSION}
 
     @property
     def traits(self) -> tuple[str, ...]:
-        """In what the table differs from one that ycsbpy creates, as far as that can change the figures."""
+        """The differences from a table created by ycsbpy that can affect performance."""
         types = {column.type.partition("(")[0] for column in self.columns.values()} - _OWN_TYPES
         if self.holds_keys:
             return self.design.traits

@@ -1,12 +1,13 @@
-"""The transaction that loads a block of records. It sends their plain inserts with many rows at a time.
+"""The transaction that loads a batch of records, merging single-row inserts into multi-row statements.
 
-The rows of one text wait in a batch, and batches are sent in the order in which they began. A row joins the last batch
-of its text even if it thereby overtakes earlier rows of its record, but only if nothing can notice that: the tables
-differ, have no triggers, and no foreign key needs the earlier row. Nor does it overtake another record's row for a
-table with triggers, or with defaults that read. Otherwise it begins a new batch.
+Rows with the same SQL text are buffered in a ``Batch``, and the buffers are sent in the order in which they were
+started. A row joins the last buffer for its text, even if it then overtakes earlier rows of its record, provided that
+this is unobservable: the tables differ, have no triggers, and no foreign key needs the earlier row. A row never
+overtakes another record's row for a table with triggers, or with defaults that read data. Otherwise it starts a new
+buffer.
 
-Before any other statement, the record's own inserts are sent one by one, so that ``LAST_INSERT_ID()`` and ``lastval()``
-are those of this record.
+Before any other statement, the current record's inserts are sent one by one, so that ``LAST_INSERT_ID()`` and
+``lastval()`` refer to this record.
 """
 
 from __future__ import annotations
@@ -34,23 +35,24 @@ if TYPE_CHECKING:
 __all__ = ["BlockTransaction"]
 
 _MOST_BYTES = 4 << 20
-"""That wait to be sent. This limits the memory of a client, and that of the server's parser."""
+"""The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
 _NUMBER_BYTES = 8
 
 
 class BlockTransaction(SqlTransaction):
-    """Call ``end_record`` after each record, and ``send_rest`` before the commit."""
+    """A load transaction that merges single-row inserts. Call ``end_record`` after each record, and ``send_rest``
+    before the commit."""
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
         self._waiting_rows = WaitingRows(self.sessions.merged, _MOST_BYTES)
         self.end_record = self._waiting_rows.end_record
-        self.try_merge = self._waiting_rows.try_add  # db.sql calls this first, so that a usual row needs no Python
+        self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
         self._sent: dict[SqlStatement, PlainInsert] = {}
         self._last_sent: Awaitable[Rows] | None = None
 
     async def send_rest(self) -> None:
-        """Send all inserts, and wait for their answers."""
+        """Send all buffered inserts, and wait for their responses."""
         self.end_record()
         self._send_batches()
         last_sent, self._last_sent = self._last_sent, None
@@ -60,29 +62,33 @@ class BlockTransaction(SqlTransaction):
             self._sent.clear()  # the statements contain their rows
 
     def name_caller(self, error: BaseException) -> None:
-        """If an insert that had waited has caused this error, add the user's line to the error."""
+        """Attach the scenario's source line to an error that a buffered insert has caused."""
         guard = self.guard
         if isinstance(error, StatementError) and guard is not None and guard.statement in self._sent:
             error.line = self._sent[guard.statement].caller
 
     def release(self) -> None:
-        """No more rows can wait. Those of a failed block are freed now, and not by the garbage collector."""
+        """Release the connection, and free the buffered rows of a failed batch without waiting for the garbage
+        collector."""
         self._waiting_rows.close()
         super().release()
 
     @staticmethod
     def merged_result(size: int = 0) -> Rows:
-        """The result of a plain insert with that many bytes."""
+        """Return the synthetic result of a buffered insert: one changed row of ``size`` bytes."""
         rows = Rows()
         rows.changed, rows._bytes_written = 1, size  # noqa: SLF001  hidden from users
         return rows
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        """For another statement, a new text, a rare value, or a row after which the batches are full."""
+        """Buffer a mergeable insert, or flush the buffers and send any other statement.
+
+        This is the slow path, for other statements, new texts, uncommon value types and rows that fill the buffer.
+        """
         sessions = self.sessions
         insert = sessions.merged.get(text)
         if insert is None and isinstance(text, str) and (parts := parts_of_insert(text)) is not None:
-            sessions.statement(text)  # refuses wrong marks
+            sessions.statement(text)  # rejects invalid placeholders
             frame = sys._getframe(1)  # noqa: SLF001  an error comes when the caller has long returned
             caller = frame.f_code.co_filename, frame.f_lineno
             insert = PlainInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
@@ -95,7 +101,7 @@ class BlockTransaction(SqlTransaction):
         return self._answer(self.merged_result(size), insert, values)
 
     def _size_of(self, value: object) -> int:
-        """Raises ``TypeError`` for a value that cannot be sent."""
+        """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
         plain = None if value is None else self.sessions.dialect.syntax.plain_value(value)
         data = plain.text if isinstance(plain, Written) else plain
         return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
@@ -112,7 +118,8 @@ class BlockTransaction(SqlTransaction):
         return answer
 
     async def _look_up_table(self, insert: PlainInsert, values: Sequence[object]) -> None:
-        """Ask the server what merging needs to know. A client does not wait for another client's lookup."""
+        """Query the table properties that determine how its inserts can be merged. Clients do not wait for each other's
+        lookups."""
         table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single.shapes
         if table not in targets:
             find = find_in_mysql if self.sessions.dialect.syntax.is_mysql else find_in_postgres
@@ -124,7 +131,7 @@ class BlockTransaction(SqlTransaction):
         insert.learn(targets[table])
 
     def _query(self, text: str, *values: object) -> Awaitable[Rows]:
-        """A query of ycsbpy's own, which results do not count."""
+        """Run an internal query, which the report does not count."""
         return self.submit(Preparation(self.sessions.dialect.syntax, Statement()).statement(text), values)
 
     def _send_all(self) -> None:
@@ -139,13 +146,13 @@ class BlockTransaction(SqlTransaction):
                 self._send(batch.insert, statement, values)
 
     def _send(self, insert: PlainInsert, statement: SqlStatement, values: Sequence[object]) -> None:
-        """Nobody needs to wait for it: if it fails, so do the statements after it."""
+        """Submit an insert without awaiting it. If it fails, the following statements fail too."""
         self._sent[statement] = insert
         self._last_sent = self.submit(statement, values)
 
 
 def _snapshot(value: object) -> object:
-    """The caller may change a value while its row waits."""
+    """Copy a mutable value, because the caller may change it while its row is buffered."""
     if isinstance(value, bytearray | memoryview):
         return bytes(value)
     return copy.deepcopy(value) if isinstance(value, dict | list | tuple) else value

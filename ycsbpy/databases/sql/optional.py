@@ -1,7 +1,7 @@
-"""Asks an SQL server the questions that a job can do without.
+"""Runs best-effort queries, which a job can do without.
 
-Many servers and proxies speak the protocols of MySQL and PostgreSQL. One may refuse such a question, never answer it,
-or close the connection, and still run the workload.
+Many servers and proxies implement the MySQL or PostgreSQL protocol. They may reject such a query, never respond, or
+close the connection, and still be able to run the workload.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ _UNANSWERED = Result(Outcome.FAILED, error="unanswered")
 
 
 class OptionalQuestions:
-    """Asks questions, and remembers those that the server has not answered."""
+    """Runs best-effort queries, and remembers which ones got no response."""
 
     def __init__(self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection]) -> None:
         self._dialect, self._calls, self._pool = dialect, calls, pool
         self.unanswered: dict[str, str] = {}
-        """The reason, for each topic that got no answer. Such a topic is not asked again."""
+        """The error message for each query topic that got no response. These queries are not sent again."""
 
     async def ask(self, topic: str, question: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
-        """Return the answer, or a ``Result`` if there is none. Raises ``ClusterError`` only if the server does not
-        answer the plainest query either."""
+        """Run a best-effort query, and return its value or a failure ``Result``. Raises ``ClusterError`` only if the
+        server is unreachable, or even ``SELECT 1`` fails."""
         if topic in self.unanswered:
             return _UNANSWERED
         was_sent = False

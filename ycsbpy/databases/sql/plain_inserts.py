@@ -1,10 +1,11 @@
-"""Recognizes the inserts that a load can merge, and makes the statements for many of their rows.
+"""Recognises the inserts that a load can merge, and builds multi-row statements from them.
 
-A plain ``INSERT`` has one row and nothing after it. The row has marks, constants, and calls of functions that read
-nothing of earlier statements. So its answer is known beforehand: it changes one row, or the transaction fails.
+A mergeable ``INSERT`` has one row and no further clauses. The row contains only placeholders, constants, and calls of
+functions that do not depend on earlier statements. So its result is known in advance: it changes one row, or the
+transaction fails.
 
-MySQL gets many rows as one text with literals. PostgreSQL gets them as a ``COPY``, which takes a third of its time, if
-that stores exactly the same, and otherwise as an unnamed statement. So no server keeps large prepared statements.
+MySQL gets the merged rows as one text with literals. PostgreSQL gets a ``COPY``, which takes a third of the time, if
+that stores exactly the same data, and otherwise an unnamed statement. So no server keeps large prepared statements.
 """
 
 from __future__ import annotations
@@ -29,7 +30,8 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.insert_targets import Target, TargetColumn
 
     Writers = dict[type, Callable[[Any], str | bytes | None]]
-    """For each type of value, what gives its text for ``COPY``, or ``None`` if only an ``INSERT`` can store it."""
+    """Maps each Python type to a function that encodes a value for ``COPY``, or returns ``None`` if the value needs an
+    ``INSERT``."""
     Call = tuple[SqlStatement, Sequence[object]]
 
 __all__ = ["PlainInsert", "parts_of_insert"]
@@ -67,7 +69,7 @@ class _Parts(NamedTuple):
 
 
 class _Field(NamedTuple):
-    """A column of a ``COPY``. It has the value of a mark, or else the constant if the mark is -1."""
+    """The data source of one ``COPY`` column: a parameter index, or the constant if the index is -1."""
 
     mark: int
     constant: object
@@ -76,7 +78,7 @@ class _Field(NamedTuple):
 
 @lru_cache(maxsize=2000)
 def parts_of_insert(text: str) -> _Parts | None:
-    """``None`` unless the statement is a plain insert."""
+    """Parse a mergeable single-row INSERT. Return ``None`` for any other statement."""
     found = _INSERT.fullmatch(text)
     if found is None or not _is_one_plain_row(found["row"]):
         return None
@@ -96,10 +98,10 @@ def _is_one_plain_row(row: str) -> bool:
 
 
 class PlainInsert(Insert):
-    """One text of the user. All blocks share it."""
+    """A scenario's single-row INSERT whose rows can be merged. All load batches share the instance."""
 
     def __init__(self, parts: _Parts, dialect: Dialect, counts: Statement, caller: tuple[str, int]) -> None:
-        """``caller`` is the file and the line that has first used the text."""
+        """Set up merging for a parsed INSERT. ``caller`` is the file and line that first used the statement."""
         self.parts, self.caller = parts, caller
         self.marks, self.row_bytes = len(set(_MARK.findall(parts.row))), len(parts.row)
         self._dialect, self._counts = dialect, counts
@@ -108,7 +110,8 @@ class PlainInsert(Insert):
         self._copy: tuple[SqlStatement, list[tuple[int, object, Writers]]] | None = None
 
     def learn(self, target: Target | None) -> None:
-        """Until this is called, or without a target, its rows overtake no others and are not copied."""
+        """Enable row reordering and ``COPY`` as far as the target table allows. Without a target, both stay
+        disabled."""
         self.knows_table = True
         if target is None:
             return
@@ -121,7 +124,8 @@ class PlainInsert(Insert):
             self._copy = statement, [(field.mark, field.constant, field.writers) for field in fields]
 
     def calls_for(self, batch: Batch) -> Iterator[Call]:
-        """The statements for these rows. There are several only if one would exceed the server's limit."""
+        """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
+        server's limits."""
         if self._copy is not None and batch.rows >= _FEWEST_ROWS_TO_COPY:
             statement, fields = self._copy
             if (data := copy_data(batch, fields)) is not None:
@@ -136,13 +140,15 @@ class PlainInsert(Insert):
             sent += rows
 
     def _with_literals(self, batch: Batch, first: int) -> tuple[Call, int] | None:
-        """MySQL's statement for the next rows, and their number; ``None`` if the first row must be sent alone."""
+        """Build a MySQL multi-row INSERT from row ``first`` on, and return it with its row count. Return ``None`` if
+        that row must be sent alone."""
         max_bytes = self._dialect.statement_bytes - _PACKET_OVERHEAD
         text, rows = insert_text(batch, first, self.single, self.parts.head.encode(), max_bytes)
         return ((self._statement(text, id=0, order=()), ()), rows) if rows else None
 
     def _with_parameters(self, batch: Batch, first: int) -> tuple[Call, int]:
-        """PostgreSQL's statement for the next rows, and their number. Each row has the types of ``single``."""
+        """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
+        parameter types of ``single``."""
         marks = self.marks
         rows = max(1, min(batch.rows - first, self._dialect.most_parameters // max(1, marks)))
         statement = self._statement(
@@ -171,7 +177,7 @@ def _numbered_rows(row: str, marks: int, count: int) -> bytes:
 
 
 def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequence[TargetColumn]:
-    """The columns that an insert fills; none if it names an unknown one."""
+    """Return the columns that an INSERT's column list names, or an empty list if one is unknown."""
     if names is None:
         return columns
     by_name = {column.name: column for column in columns}
@@ -181,7 +187,8 @@ def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequen
 
 
 def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_Field]:
-    """Empty if ``COPY`` cannot do what the row says. It would also fill a column that refuses an ``INSERT``."""
+    """Map a VALUES row to ``COPY`` fields. Return an empty list if ``COPY`` would behave differently, as with a
+    GENERATED ALWAYS column, which only ``INSERT`` rejects."""
     fields, start = [], 1
     for column in columns:
         if start == len(row):
@@ -198,7 +205,8 @@ def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_Field]:
 
 
 def _constant(field: re.Match[str]) -> object:
-    """PostgreSQL reads the text ``now`` as the time of ``now()``."""
+    """Convert an SQL constant to a value for ``COPY``. ``now()`` becomes the text ``now``, which PostgreSQL treats the
+    same."""
     if field["integer"]:
         return int(field["integer"])
     if field["fraction"]:
@@ -209,7 +217,8 @@ def _constant(field: re.Match[str]) -> object:
 
 
 def _writers(column_type: str) -> Writers:
-    """The values that need no conversion for such a column, besides ``None``, ``int`` and ``str``."""
+    """Return the ``COPY`` encoders for the Python types that fit this column type, besides ``None``, ``int`` and
+    ``str``."""
     match column_type:
         case "numeric" | "real" | "double precision":
             return {float: lambda number: repr(number).removesuffix(".0"), Decimal: str}
@@ -226,5 +235,6 @@ def _writers(column_type: str) -> Writers:
 
 
 def _time_text(moment: dt.datetime) -> str:
-    """A column without a zone ignores that of a text, so it gets the time in UTC."""
+    """Format a datetime for ``COPY``. An aware value is converted to UTC, because a column without a time zone ignores
+    the offset."""
     return str(moment if moment.utcoffset() is None else moment.astimezone(dt.UTC))

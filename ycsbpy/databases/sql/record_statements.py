@@ -1,4 +1,5 @@
-"""The statements for records. Each is written once, because a connection finds the prepared one by its text."""
+"""Generates the SQL for YCSB operations. The texts are cached, because connections look up prepared statements by
+text."""
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
 from __future__ import annotations
@@ -19,12 +20,15 @@ __all__ = ["Names", "Statements"]
 Names = tuple[str, ...]
 
 _PARAMETER_BYTES = 12
-"""What a statement needs for the type and the length of a parameter."""
+"""The protocol overhead for a parameter's type and length."""
 
 
 class Statements:
-    """Writes the SQL for each operation on records, and keeps it. Queries come with the fields that they return, in the
-    configured order. ``fields=None`` means all."""
+    """Generates and caches the SQL for each YCSB operation.
+
+    Queries are returned with the names of their result fields, in the configured order. ``fields=None`` means all
+    fields.
+    """
 
     def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
         self.fields: Names = tuple(fields)
@@ -39,56 +43,59 @@ class Statements:
         return self._layouts.get(table) or Layout(TableName(table))
 
     def use(self, table: str, layout: Layout) -> None:
-        """From now on, write the table's statements for this layout."""
+        """Set a table's layout, and discard the cached statements."""
         self._layouts[table] = layout
         for written in (self.read, self.read_many, self.scan, self.insert, self.update, self.delete):
             written.cache_clear()
 
     def insert_bytes(self, record: int) -> int:
-        """What a statement needs for a record whose values have that many bytes."""
+        """Estimate the size of an INSERT's parameters for one record, given the total bytes of its values."""
         return record + KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_BYTES
 
     def in_order(self, fields: Iterable[str]) -> Names:
-        """Fields that are not configured come last. The server says whether they exist."""
+        """Sort field names into the configured order. Unconfigured names come last, and are left for the server to
+        validate."""
         return tuple(sorted(dict.fromkeys(fields), key=lambda name: self._position.get(name, len(self.fields))))
 
     def _read(self, table: str, fields: Names | None) -> tuple[str, Names]:
-        """Parameter: the key."""
+        """Build the SELECT for one record. Its parameter is the key."""
         select, names = self._select(table, fields, with_key=fields == ())
         return f"{select} WHERE {KEY} = {self._dialect.mark(1)}", names
 
     def _read_many(self, table: str, fields: Names | None, count: int) -> tuple[str, Names]:
-        """Parameters: the keys. Each row ends with its key."""
+        """Build the SELECT for ``count`` keys, which are its parameters. The last result column is the key."""
         select, names = self._select(table, fields, with_key=True)
         return f"{select} WHERE {KEY} IN ({self._dialect.marks(count)})", names
 
     def _scan(self, table: str, fields: Names | None) -> tuple[str, Names]:
-        """Parameters: the first key, and the number of rows. Each row ends with its key."""
+        """Build the SELECT for a scan. Its parameters are the start key and the row limit. The last result column is
+        the key."""
         select, names = self._select(table, fields, with_key=True)
         mark = self._dialect.mark
         return f"{select} WHERE {KEY} >= {mark(1)} ORDER BY {KEY} LIMIT {mark(2)}", names
 
     def plain_insert(self, table: str, fields: Names, count: int) -> str:
-        """Like ``insert``, but it fails if a record exists."""
+        """Build an INSERT without an upsert clause, which fails if a record exists."""
         dialect, width = self._dialect, 1 + len(fields)
         rows = ", ".join(f"({dialect.marks(width, 1 + row * width)})" for row in range(count))
         return f"INSERT INTO {self._name(table)} ({', '.join([KEY, *map(dialect.quoted, fields)])}) VALUES {rows}"
 
     def _insert(self, table: str, fields: Names, count: int) -> str:
-        """Parameters: the key and the fields of each row."""
+        """Build an INSERT for ``count`` rows, as an upsert if possible. Its parameters are each row's key and
+        fields."""
         dialect, insert = self._dialect, self.plain_insert(table, fields, count)
         if not self.layout(table).replaces:
             return insert
         return f"{insert} {dialect.on_conflict([KEY], [dialect.quoted(name) for name in fields])}"
 
     def _update(self, table: str, fields: Names) -> str:
-        """Parameters: the fields, and the key."""
+        """Build the UPDATE for one record. Its parameters are the fields, then the key."""
         quoted, mark = self._dialect.quoted, self._dialect.mark
         changes = ", ".join(f"{quoted(name)} = {mark(number)}" for number, name in enumerate(fields, 1))
         return f"UPDATE {self._name(table)} SET {changes or f'{KEY} = {KEY}'} WHERE {KEY} = {mark(len(fields) + 1)}"
 
     def _delete(self, table: str, count: int) -> str:
-        """Parameters: the keys."""
+        """Build the DELETE for ``count`` keys, which are its parameters."""
         marks = self._dialect.marks(count)
         condition = f"= {marks}" if count == 1 else f"IN ({marks})"
         return f"DELETE FROM {self._name(table)} WHERE {KEY} {condition}"

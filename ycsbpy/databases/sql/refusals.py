@@ -1,8 +1,9 @@
-"""The transaction of an operation with ``expect=``, which can go on after the server has refused a statement.
+"""The transaction of an operation with ``expect=``, which can continue after the server rejects a statement.
 
-PostgreSQL ends a transaction at its first error, so each statement gets a savepoint. None is released: that would cost
-another round trip, and would release the user's own savepoints too. MySQL undoes only the statement, but after some
-errors the whole transaction, and the error does not say which. So we ask before the next statement.
+PostgreSQL aborts a transaction at its first error, so each statement gets a savepoint. Savepoints are never released:
+that would cost another round trip, and would release the user's savepoints too. MySQL usually rolls back only the
+statement, but sometimes the whole transaction, and the error does not say which. So the state is queried before the
+next statement.
 """
 
 from __future__ import annotations
@@ -22,8 +23,8 @@ __all__ = ["ExpectingTransaction"]
 
 
 class ExpectingTransaction(SqlTransaction):
-    """``is_expected`` says whether the function may go on after an error. A statement is sent only when the one before
-    it has its answer."""
+    """A transaction that can continue after errors for which ``is_expected`` is true. Statements are sent one at a
+    time."""
 
     def __init__(self, outer: SqlSession, isolation: str, is_expected: Callable[[StatementError], object]) -> None:
         super().__init__(outer, isolation)
@@ -32,13 +33,13 @@ class ExpectingTransaction(SqlTransaction):
         self._turn = asyncio.Lock()
         self._must_recover = False
         self._refusal: StatementError | None = None
-        """The last expected one."""
+        """The most recent expected error."""
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Any:
         if self._refusal is not None and self._refusal.ends_transaction:
             raise ended_by(self._refusal)
         self._ensure_begun()
-        if text not in self.sessions.known:  # now, because this notes the user's line
+        if text not in self.sessions.known:  # now, while the user's line is on the stack
             self.sessions.statement(text)
         return self._send_in_turn(text, values)
 
@@ -59,7 +60,8 @@ class ExpectingTransaction(SqlTransaction):
                 raise
 
     async def _recover(self) -> None:
-        """Continue the transaction after an expected refusal. One that is not caught needs only its ``ROLLBACK``."""
+        """Restore the transaction after an expected error. This is done lazily, because an uncaught error needs only
+        ``ROLLBACK``."""
         if self._must_recover and not self.has_ended:
             assert self.guard is not None
             self._must_recover, self.guard.failure = False, None
@@ -70,8 +72,10 @@ class ExpectingTransaction(SqlTransaction):
         await super().commit()
 
     async def rollback(self) -> None:
-        """After a refusal in ``asyncio.gather``, the next statement may be on its way. We wait for it, because a busy
-        connection would be closed."""
+        """Roll back, after waiting for any statement in flight, because a busy connection would be closed.
+
+        A statement can be in flight after an error in ``asyncio.gather``.
+        """
         self.has_ended = True
         try:
             if self._refusal is not None:

@@ -1,4 +1,4 @@
-"""The connection on which an SQL server is asked what our sessions are doing."""
+"""Provides the connection for sampling session activity on an SQL server."""
 
 from __future__ import annotations
 
@@ -16,19 +16,23 @@ if TYPE_CHECKING:
 __all__ = ["SampleConnection"]
 
 _NO_LIMIT_S = 3600.0
-"""The sampler has a limit of its own."""
+"""A practically unlimited timeout, because the sampler applies its own."""
 
 
 class SampleConnection:
-    """Samples are taken on the ``spare`` connection, because the clients may need all others that the server allows.
-    If that is busy, as when a note waits for a replica, they get one of their own. A pooler would only queue it."""
+    """Runs activity sampling queries, preferably on the driver's admin connection.
+
+    The clients may need all other connections that the server allows. If the admin connection is busy, for example
+    because a metadata write waits for a replica, a separate connection is used. This is not done behind a pooler, which
+    would only queue it.
+    """
 
     def __init__(self, calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool = False) -> None:
         self._calls, self._spare, self._has_pooler = calls, spare, has_pooler
         self._own = Pool(spare.connector, 1)
 
     async def rows(self, sql: str) -> Sequence[Sequence[Any]]:
-        """Raises ``ClusterError``."""
+        """Run a sampling query and return its rows. Raises ``ClusterError``."""
         pool = self._spare
         if not self._has_pooler:
             if (idle := pool.take_idle()) is None:

@@ -1,7 +1,7 @@
 """The sessions and transactions of a scenario on an SQL server.
 
-An operation keeps one connection from its first statement to its end. Statements are sent in the order in which they
-are called, also from ``asyncio.gather``. What every operation does is in ``ext/bindings/sql_sender.pxi``.
+An operation keeps one connection from its first statement to its end. Statements are sent in call order, even from
+``asyncio.gather``. The hot path is in ``ext/bindings/sql_sender.pxi``.
 """
 
 from __future__ import annotations
@@ -49,14 +49,14 @@ __all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
 _MIXED = "a transaction can use either the key-value API or db.sql; write two transactions"
 _SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK = 1196
-"""The number of MySQL's warning."""
+"""MySQL's warning code for a rollback that could not undo all changes."""
 _ENDED_EARLY = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
 _WITHOUT_TRANSACTIONS = "the server cannot undo one of its changes, such as a write to MyISAM; use InnoDB"
 
 
 @dataclass(frozen=True, slots=True)
 class ChannelSetUp:
-    """Calls a user's function with a session on a new connection."""
+    """Runs the scenario's ``on_connect`` function on each new connection."""
 
     function: Callable[[Session], Awaitable[None]]
     sessions: SqlSessions = field(compare=False)
@@ -69,7 +69,7 @@ class ChannelSetUp:
 
 
 class _SingleUse(Pool["SqlChannel"]):
-    """Keeps no idle connection, so nobody has to close it."""
+    """A pool that closes each connection after use, and therefore needs no cleanup."""
 
     def give_back(self, connection: SqlChannel) -> None:
         self.discard(connection, is_lost=False)
@@ -94,14 +94,14 @@ class SqlSessions(Sessions):
         self.statements = StatementTally()
         self.known: dict[str, SqlStatement] = {}
         self.merged: dict[str, Any] = {}
-        """The plain inserts of a load, by their texts."""
+        """A load's mergeable inserts, keyed by SQL text."""
         self.insert_targets: dict[str, Target | None] = {}
         self.parameter_types = parameter_types
-        """PostgreSQL's, by statement. All operations and phases share them."""
+        """The PostgreSQL parameter types of each statement, shared by all operations and phases."""
         self.takes_scripts = False
         self.only_reads = False
         self.first_setting = ""
-        """The first known text that sets or creates something for only one connection."""
+        """The first statement seen that changes session state, such as SET or CREATE TEMPORARY TABLE."""
 
     def session(self) -> SqlSession:
         return self.for_scripts(self) if self.takes_scripts else SqlSession(self)
@@ -191,8 +191,11 @@ class SqlSessions(Sessions):
                 session.release()
 
     def statement(self, text: str, *, counted_as: str = "", is_on_keys: bool = False) -> SqlStatement:
-        """Prepare a text that is not among the ``known`` ones. A query that ``is_on_keys`` is ycsbpy's, so it
-        calls no function that writes."""
+        """Parse and cache a new SQL text.
+
+        Queries of the key-value API are flagged, because ycsbpy generates them and they certainly call no function that
+        writes.
+        """
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
@@ -215,21 +218,21 @@ class SqlSessions(Sessions):
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
         if parsed.effect is Effect.READS:
-            parsed = parsed._replace(effect=Effect.STEERS)  # the one effect whose lost answer is a plain failure
+            parsed = parsed._replace(effect=Effect.STEERS)  # so that a lost response is a plain failure
         self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.plain_value, counts=counts)
         return self.known[text]
 
 
 class SqlSession(SqlSender, Session):
-    """Each statement commits by itself."""
+    """The SQL session of one operation, in autocommit mode."""
 
     sessions: SqlSessions
     _waiting: list[Request]
-    """For the connection that is being made."""
+    """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
     def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
-        """Prepare a statement of a call on keys, which this session submits next."""
+        """Parse and cache a key-value API statement that this session is about to submit."""
         return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
 
     def _key_calls(self) -> Access:
@@ -243,7 +246,7 @@ class SqlSession(SqlSender, Session):
         return self._has_committed or (self._channel is not None and self._channel.has_committed)
 
     def give_up(self) -> None:
-        """Closing the connection cancels its statement. A later statement gets another connection."""
+        """Cancel the statement in flight by closing its connection. A later statement gets another connection."""
         if self._channel is not None and self._channel.is_busy:
             self._let_go()
 
@@ -286,8 +289,10 @@ class SqlSession(SqlSender, Session):
 
 
 class SqlTransaction(TransactionSender, SqlSession):
-    """It begins with its first statement. If its first call is one on keys, it only passes all calls on to a
-    transaction of ``key_calls.py``."""
+    """An SQL transaction, which begins lazily at its first statement.
+
+    If its first call uses the key-value API, it delegates all calls to a transaction from ``key_calls.py``.
+    """
 
     _outer: SqlSession
     _is_rollback_checked = False
@@ -334,7 +339,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         self.release()
 
     async def rollback(self) -> None:
-        """A connection that still waits for an answer is closed, which rolls back too."""
+        """Roll back. If a statement is still in flight, close the connection instead, which also rolls back."""
         self.has_ended, self.guard = True, None
         channel = self._channel
         try:
@@ -349,7 +354,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             self.release()
 
     async def checked_rollback(self) -> str:
-        """Roll back, and return why some changes stay; empty if none does."""
+        """Roll back, and return why some changes could not be undone, or an empty string if all were."""
         self._is_rollback_checked = True
         await self.rollback()
         return _ENDED_EARLY if self.has_committed or self._has_restarted else self._why_changes_stay

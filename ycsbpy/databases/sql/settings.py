@@ -1,4 +1,4 @@
-"""How to reach an SQL server, and the shape of the table. ``mysql.*`` and ``pg.*`` have the same properties."""
+"""The connection and table settings that ``mysql.*`` and ``pg.*`` have in common."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ Check = Literal["nothing", "issuer", "name"]
 KEY, KEY_LENGTH = "YCSB_KEY", 64
 
 NAME_BYTES = 63
-"""PostgreSQL silently cuts longer names, so two tables could become one."""
+"""The maximum identifier length. PostgreSQL silently truncates longer names, so two tables could collide."""
 _TLS_FILES = {
     "sslrootcert": "File with the trusted CA certificates.",
     "sslcert": "File with the client's certificate.",
@@ -47,7 +47,7 @@ _TLS_FILES = {
 
 
 def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> tuple[Property, ...]:
-    """The properties for reaching a server and logging in. ``host`` is the meaning of that property."""
+    """Define the address, login and TLS properties under ``prefix``. ``host`` is the help text of the host property."""
     go, section = (Tool.GO,), Section.DRIVER
     return (
         Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host, section, go, minimum=1),
@@ -73,7 +73,7 @@ def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> 
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """Where a server is, and how to log in to it."""
+    """The address, credentials and TLS settings for an SQL server."""
 
     host: str
     port: int
@@ -84,12 +84,12 @@ class Login:
     database: str
     tls: TlsContext | None
     needs_tls: bool
-    """If not, ``tls`` is only for a server that has TLS."""
+    """Whether TLS is required. If not, ``tls`` is used only if the server supports TLS."""
     seconds: float
 
     @classmethod
     def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
-        """Raises ``PropertyError``."""
+        """Build the login settings from the properties under ``prefix``. Raises ``PropertyError``."""
         database, mode = database_name(config, prefix), config.text(f"{prefix}.sslmode")
         needs_tls = mode not in ("disable", "prefer")
         if socket and needs_tls:
@@ -132,7 +132,7 @@ def split_options(database: str) -> tuple[str, str]:
 
 
 def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
-    """The host in the property ``name``, which may come with its port."""
+    """Parse the property ``name`` as a single host with an optional port."""
     text, usual = config.text(name).strip(), config.integer(f"{prefix}.port")
     if "://" in text or "@" in text:
         raise config.error(name, "takes only a host; write a URL in place of the database's name")
@@ -149,7 +149,7 @@ def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
 
 
 def sslmode_check(mode: str, *, has_ca: bool) -> Check:
-    """How much of the server's certificate must be right."""
+    """Return the level of certificate verification for an ``sslmode``."""
     if mode == "verify-full":
         return "name"
     return "issuer" if mode == "verify-ca" or has_ca else "nothing"
@@ -161,13 +161,13 @@ class NameInSchema(NamedTuple):
 
 
 def schema_and_table(table: str) -> NameInSchema | None:
-    """The parts of a name that can mean a table in a schema."""
+    """Split ``schema.table`` into its parts, or return ``None`` if the name has another form."""
     schema, _, name = table.partition(".")
     return NameInSchema(schema, name) if schema and name and "." not in name else None
 
 
 def check_names(config: Config) -> None:
-    """Raise ``PropertyError`` if the table or its fields cannot have their names in SQL."""
+    """Raise ``PropertyError`` if the table or field names are not valid in SQL."""
     parts = schema_and_table(config.text("table")) or (config.text("table"),)
     last_field = f"{config.text('fieldnameprefix')}{config.integer('fieldcount') - 1}"
     for name, text in (*(("table", part) for part in parts), ("fieldnameprefix", last_field)):
@@ -180,7 +180,7 @@ def check_names(config: Config) -> None:
 
 
 def value_length(config: Config) -> int:
-    """The length that the column of a field needs."""
+    """Return the maximum length of a field value, which determines the column size."""
     if config.text("fieldlengthdistribution") == "histogram":
         return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).longest
     return max(1, config.integer("fieldlength"))

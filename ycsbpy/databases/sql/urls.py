@@ -19,7 +19,7 @@ _OTHER_NAMES = {
     "ssl-cert": "sslcert",
     "ssl-key": "sslkey",
 }
-"""What the clients of PostgreSQL and MySQL call our properties."""
+"""Maps the option names of PostgreSQL and MySQL clients to ycsbpy's property names."""
 _MYSQL_MODES = {
     "disabled": "disable",
     "preferred": "prefer",
