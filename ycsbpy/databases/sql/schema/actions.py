@@ -1,6 +1,6 @@
-"""Reads from a statement what it does to which objects of the database, such as that it drops the table ``a``.
+"""Parses a statement's effects on database objects, such as "drops the table ``a``".
 
-This needs no whole grammar, because such statements name their objects at the beginning. It asks no server.
+No full grammar is needed, because such statements name their objects at the beginning. No server is queried.
 """
 
 from __future__ import annotations
@@ -16,34 +16,35 @@ __all__ = ["Action", "Verb", "actions_of", "family_of", "unquoted"]
 
 
 class Verb(Enum):
-    """Each value is the word for messages."""
+    """The kinds of effect that a statement can have on an object. The values are used in messages."""
 
     CREATES = "creates"
     MAY_CREATE = "tries to create"
-    """With ``IF NOT EXISTS``, so its success does not prove that the object is new."""
+    """A CREATE with ``IF NOT EXISTS``, whose success does not prove that the object is new."""
     REPLACES = "replaces"
     RENAMES_TO = "renames an object to"
-    """The action before this one has the old name."""
+    """The target of a rename. The preceding action has the old name."""
     DROPS = "drops"
     EMPTIES = "empties"
     DELETES = "deletes from"
     CHANGES = "changes"
-    """An ``ALTER`` that can take something away."""
+    """An ``ALTER`` that can remove or replace part of the object."""
     WRITES = "writes to"
-    """It changes rows, or adds to the object."""
+    """A change to rows, or an ``ALTER`` that only adds to the object."""
     ENTERS = "switches to"
 
 
 class Action(NamedTuple):
-    """What a statement does to one object."""
+    """The effect of a statement on one database object."""
 
     verb: Verb
     family: str
-    """The kinds of object that share their names, such as ``table`` for tables and views."""
+    """The group of object kinds that share a namespace, such as ``table`` for tables and views."""
     name: str
-    """Empty where names are no plain words, as that of an operator is. It then stands for all of its family."""
+    """The object's name. It is empty for names that are not identifiers, such as operators, and then matches the whole
+    family."""
     schema: str = ""
-    """Empty if the statement does not name one."""
+    """The object's schema; empty if the name is unqualified."""
     table: str = ""
     """The table of an index, a trigger, a rule or a policy, if the statement names it."""
     cascades: bool = False
@@ -64,7 +65,7 @@ _OF_TABLES = frozenset({"index", "trigger", "rule", "policy"})
 _TAKES_AWAY = frozenset(
     "drop rename truncate exchange discard convert modify change type owned schema as do disable detach".split()  # noqa: SIM905  shorter
 )
-"""The words in an ``ALTER`` after which an object may not be as it was."""
+"""The keywords that make an ``ALTER`` potentially destructive."""
 _TAKES_ROWS_IN_TIDB = frozenset({("ttl", "="), ("ttl_enable", "="), ("first", "partition")})
 _OPTIONS_OF_DATABASE = frozenset({"default", "character", "charset", "collate"})
 _SECOND_WORDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
@@ -73,13 +74,13 @@ _NAME_BYTES = 63
 
 
 def family_of(kind: str) -> str:
-    """The family of a kind of object, such as ``table`` for ``materialized view``."""
+    """Return the namespace family of an object kind, such as ``table`` for ``materialized view``."""
     word = next((word for word in kind.lower().split() if word not in _BEFORE_KIND), "")
     return _FAMILIES.get(word, word)
 
 
 def unquoted(token: str) -> str:
-    """The content of a quoted name or text; any other token as it is."""
+    """Strip the quotes from an identifier or string token. Other tokens are returned unchanged."""
     if token.startswith("$") and token.endswith("$") and len(token) > 1:
         tag = token[: token.index("$", 1) + 1]
         return token[len(tag) : -len(tag)]
@@ -88,12 +89,13 @@ def unquoted(token: str) -> str:
 
 
 def actions_of(tokens: Sequence[str], *, is_mysql: bool) -> list[Action]:
-    """What the statement with these tokens does; empty if it only reads, or if its effect is in other code."""
+    """Return a tokenised statement's effects on database objects. The list is empty if the statement only reads, or
+    only calls other code."""
     return list(_Reader(tokens, is_mysql=is_mysql).actions())
 
 
 class _Reader:
-    """Goes through the tokens of one statement."""
+    """Parses the tokens of one statement into its effects on database objects."""
 
     def __init__(self, tokens: Sequence[str], *, is_mysql: bool) -> None:
         self._tokens = tokens
@@ -125,7 +127,7 @@ class _Reader:
             yield self._named(Verb.DELETES if verb == "merge" and "delete" in self._words else Verb.WRITES, "table")
 
     def _skip_prefix_of_tidb(self) -> None:
-        """``BATCH`` runs the statement after it in parts, and ``TRACE`` measures it."""
+        """Skip TiDB's statement prefixes ``BATCH`` and ``TRACE``, which both execute the statement that follows."""
         if self._skip("trace") and self._skip("format", "="):
             self._at += 1
         if self._skip("batch") and self._go_after("limit"):
@@ -150,7 +152,7 @@ class _Reader:
 
     def _alter(self) -> Iterator[Action]:
         family = self._family()
-        if not family or (family == "schema" and self._skip_any(_OPTIONS_OF_DATABASE)):  # that of the session
+        if not family or (family == "schema" and self._skip_any(_OPTIONS_OF_DATABASE)):  # the current database
             return
         self._skip("if", "exists")
         action = self._named(Verb.WRITES, family)
@@ -163,7 +165,7 @@ class _Reader:
             renamed = self._named(Verb.RENAMES_TO, family)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
         elif family == "table" and (self._go_after("attach", "partition") or self._go_after("with", "table")):
-            yield self._named(Verb.CHANGES, family)  # it would go with the first table, or lose its rows to it
+            yield self._named(Verb.CHANGES, family)  # its rows pass to the first table
 
     def _rename(self) -> Iterator[Action]:
         if self._family() == "table":
@@ -179,11 +181,12 @@ class _Reader:
         verb = Verb.DELETES if "where" in self._words[self._at :] else Verb.EMPTIES
         yield self._named(verb, "table")
         while self._is_mysql and self._at < len(self._words) and (word := self._next_word()) != "where":
-            if word in (",", "from", "using", "join"):  # the first names may only be short for these
+            if word in (",", "from", "using", "join"):  # the first names may be aliases of these
                 yield self._named(verb, "table")
 
     def _family(self) -> str:
-        """Read the words up to the kind of object. Empty for what does not outlive the session, or holds nothing."""
+        """Parse modifiers and the object kind, and return the kind's family. Return an empty string for temporary
+        objects and kinds that hold no data."""
         is_temporary = False
         while (word := self._next_word()) in _BEFORE_KIND or word in ("=", "@", "(", ")"):
             is_temporary |= word in ("temp", "temporary")
@@ -205,7 +208,7 @@ class _Reader:
                 yield self._named(verb, family)
 
     def _named(self, verb: Verb, family: str) -> Action:
-        """Read the name of an object, and that of its table."""
+        """Parse an object's name, and its parent table if any, into an action."""
         if family in _WITHOUT_PLAIN_NAMES:
             return Action(verb, family, "", cascades=self._cascades)
         schema, name, table = *self._qualified_name(), ""
@@ -226,7 +229,8 @@ class _Reader:
         return schema, name
 
     def _identifier(self) -> str:
-        """Read a name as the server stores it. One with Unicode escapes may be any name."""
+        """Parse an identifier as the server stores it. For Unicode escapes, return an empty string, which matches any
+        name."""
         if self._skip("u", "&"):
             self._at += 1
             return ""
@@ -242,7 +246,7 @@ class _Reader:
         return self._words[self._at - 1] if self._at <= len(self._words) else ""
 
     def _skip(self, *words: str) -> bool:
-        """Pass these words if they come next."""
+        """Consume these words if they come next, and return whether they did."""
         are_next = tuple(self._words[self._at : self._at + len(words)]) == words
         self._at += len(words) if are_next else 0
         return are_next
@@ -254,7 +258,7 @@ class _Reader:
         return self._at > first
 
     def _go_after(self, *words: str) -> bool:
-        """Go behind the next place with these words, if there is one."""
+        """Advance past the next occurrence of these words, and return whether there is one."""
         for at in range(self._at, len(self._words)):
             if tuple(self._words[at : at + len(words)]) == words:
                 self._at = at + len(words)

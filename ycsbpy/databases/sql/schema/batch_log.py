@@ -31,7 +31,7 @@ _SNAPSHOT = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
 class BatchLog(NamedTuple):
-    """The rows of ``metadata_table`` whose column ``about`` has this ``key``."""
+    """One load's log of committed batches: the rows of ``metadata_table`` whose ``about`` column equals ``key``."""
 
     dialect: Dialect
     catalog: SqlCatalog

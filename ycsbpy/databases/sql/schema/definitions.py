@@ -28,7 +28,7 @@ _FORMAT_FIELD = re.compile(r"\{\w*\}|%[sd]")
 
 
 def statements_in(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[Statement]:
-    """Read texts from source code as SQL. A text that is not SQL becomes a statement without actions."""
+    """Parse strings from source code as SQL. A string that is not SQL becomes a statement without actions."""
     for template in texts:
         text = _FORMAT_FIELD.sub(COMPUTED, template)
         with suppress(UsageError):  # such as a quote without an end
@@ -36,7 +36,8 @@ def statements_in(texts: Sequence[str], syntax: Syntax, state: SessionState) -> 
 
 
 async def find_definitions(texts: Sequence[str], objects: Objects) -> Definitions:
-    """Find the existing objects that the ``texts`` create or rename. A computed name may be any of the texts."""
+    """Find the existing objects that the SQL in ``texts`` creates or renames. A name computed at run time is matched
+    against all strings in ``texts``."""
     state = await objects.session_state()
     statements = list(statements_in(texts, objects.dialect.syntax, state))
     actions = [action for each in statements for action in each.actions]
@@ -65,7 +66,8 @@ async def find_definitions(texts: Sequence[str], objects: Objects) -> Definition
 
 
 def _new_names(actions: Sequence[Action]) -> list[Action]:
-    """The targets of all renames, unless the statements have surely created each object before they rename it."""
+    """Return the targets of all renames, or nothing if the statements certainly created each renamed object
+    themselves."""
     created = set()
     for action, following in pairwise(actions):
         if action.verb in (Verb.CREATES, Verb.RENAMES_TO) and COMPUTED not in action.name:

@@ -1,11 +1,11 @@
-"""Follows who owns each object while one function of a scenario sends its statements.
+"""Tracks the owner of each database object while a scenario's hook sends its statements.
 
-The first of these that knows an object decides:
+The first of these sources that covers an object determines its owner:
 
-1. Its serial number in the server, which survives a rename and a rollback. MySQL does not always show one.
-2. Its name, if that was the name of a user's object. Such a name never becomes the scenario's.
-3. The last statement that created an object under this name, or gave this name to an object.
-4. The scenario's notes.
+1. The server's internal id, which survives a rename and a rollback. MySQL does not always expose one.
+2. The name, if a user's object had it. Such a name never becomes the scenario's.
+3. The last statement that created an object under this name, or renamed an object to it.
+4. The scenario's metadata.
 """
 
 from __future__ import annotations
@@ -28,24 +28,24 @@ __all__ = ["Ledger", "Mention", "Owner", "mentions_of"]
 
 
 class Owner(IntEnum):
-    """In case of doubt between two owners, the smaller one counts."""
+    """The owner of a database object. If two owners are possible, the lower value wins."""
 
     USER = auto()
     KEPT = auto()
     """The object is the user's, but the scenario's statements may replace it (``Rights.replaceable``)."""
     NEW = auto()
-    """The running function has created the object."""
+    """The running hook has created the object."""
     SCENARIO = auto()
 
 
 class Mention(NamedTuple):
-    """An action, with the schemas in which the server looks for its name; ``None`` if these are not known."""
+    """A statement's action on a named object, with the search path that resolves the name (``None`` if unknown)."""
 
     action: Action
     path: tuple[str, ...] | None
 
     def placeholder(self) -> DatabaseObject:
-        """An object of which only the name is known."""
+        """Return a stub ``DatabaseObject`` with the referenced name and no identity."""
         action, schema = self.action, self.action.schema
         if not schema and self.path is not None and len(self.path) == 1:
             schema = self.path[0]
@@ -61,11 +61,12 @@ class Ledger:
         self._objects, self._database = objects, database
         self._by_serial = dict.fromkeys(foreign_serials, Owner.USER)
         self._known: dict[tuple[str, str], tuple[DatabaseObject, Owner]] = {}
-        """The objects of the notes, and those that were found before a statement had created them."""
+        """The owners of the objects recorded in the metadata, and of other objects found to exist already."""
         self._history: list[tuple[Mention, Owner | None]] = []
-        """The owner of a name after each statement; ``None`` if the name has become free."""
+        """The ownership changes of names, in statement order. ``None`` means that the name became free."""
         self.has_altered_users_table = False
-        """Such an ``ALTER`` may also have renamed the table, in a clause that ``actions.py`` does not read."""
+        """Whether an ``ALTER`` has changed a user's table. It may also have renamed the table, in a clause that
+        ``actions.py`` does not parse."""
 
     def assign(self, objects: Iterable[DatabaseObject], owner: Owner) -> None:
         for each in objects:
@@ -77,7 +78,7 @@ class Ledger:
             self._by_serial[serial] = owner
 
     async def look_up(self, mentions: Sequence[Mention]) -> list[DatabaseObject]:
-        """Find the objects with these names. An object of unknown origin is the user's from now on."""
+        """Fetch the referenced objects from the server. Objects of unknown origin are assigned to the user."""
         found = await self._objects.find_by_names([mention.placeholder() for mention in mentions], self._database)
         for each in found:
             owner = self.owner_of(each)
@@ -88,7 +89,7 @@ class Ledger:
         return found
 
     def owner_of(self, found: DatabaseObject) -> Owner | None:
-        """``None`` if the origin of the object is unknown."""
+        """Return an object's owner, or ``None`` if its origin is unknown."""
         if owner := self._by_serial.get(self._objects.serial_of(found.identity)):
             return owner
         _, owner = self._known.get(key_of(found), (None, None))
@@ -100,7 +101,8 @@ class Ledger:
         return next((owner for mention, owner in reversed(self._history) if self.may_mean(mention, found)), at_start)
 
     def may_change(self, found: DatabaseObject) -> bool:
-        """Whether statements may remove an object. An index or a trigger follows its table."""
+        """Return whether the scenario may remove an object. Indexes and triggers inherit the permission from their
+        table."""
         owners = {self.owner_of(found)}
         if found.parent:
             owners |= {owner for each, owner in self._known.values() if each.reference == found.parent}
@@ -108,8 +110,11 @@ class Ledger:
         return bool(owners - {None, Owner.USER})
 
     def record(self, mentions: Sequence[Mention], *, is_certain: bool) -> None:
-        """Follow the actions of one statement. Unless that ``is_certain``, any of them may have happened, in any order.
-        All names but those of a certain ``CREATE`` must have been looked up before the statement."""
+        """Update ownership from one statement's actions.
+
+        Without ``is_certain``, any of the actions may have happened, in any order. All names except those of a certain
+        ``CREATE`` must have been looked up before the statement ran.
+        """
         changed = [self._owner_of_name(each) for each in mentions if each.action.verb is Verb.CHANGES]
         for position, mention in enumerate(mentions):
             verb, is_table = mention.action.verb, mention.action.family == "table"
@@ -137,7 +142,7 @@ class Ledger:
         return Owner.USER in self._known_owners(mention)
 
     def _tracked_owner(self, mention: Mention) -> Owner | None:
-        """The owner of a name by the notes and the statements alone."""
+        """Return the owner of a name, based only on the metadata and the statements sent."""
         at_start = min(self._known_owners(mention) - {Owner.USER}, default=None)
         return self._owner_by_history(mention.placeholder(), at_start)
 
@@ -145,7 +150,7 @@ class Ledger:
         return {owner for each, owner in self._known.values() if self.may_mean(mention, each)}
 
     async def present(self) -> dict[DatabaseObject, Owner]:
-        """The existing objects that statements may change, with their present names and identities."""
+        """Fetch the existing objects that the scenario may change, with their current names, identities and owners."""
         names = [each for each, owner in self._known.values() if owner is not Owner.USER]
         names += [mention.placeholder() for mention, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}

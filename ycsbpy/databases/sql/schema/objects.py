@@ -1,6 +1,6 @@
-"""Finds and drops the objects of an SQL database: tables, views, types, functions, sequences, triggers and the like.
+"""Finds and drops the objects of an SQL database, such as tables, views, types, functions, sequences and triggers.
 
-Each method asks about all of its objects at once, because a scenario may have hundreds.
+Each method queries all its objects at once, because a scenario may have hundreds.
 """
 
 from __future__ import annotations
@@ -36,35 +36,36 @@ __all__ = [
 ]
 
 SHARED_KINDS = ("extension", "schema", "placement policy")
-"""Other programs begin to use these without asking. One that they use stays, and the drop goes on."""
+"""The object kinds that other applications may have started to use. A drop skips such an object if it is in use."""
 _PART = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
 _NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")
 _ORDER = ("trigger", "index", "view", "materialized view", "table")
-"""The order in which most drops succeed at the first attempt. All other kinds come after these."""
+"""The order of object kinds in which most drops succeed at the first attempt. Other kinds come last."""
 
 
 class SessionState(NamedTuple):
-    """What decides how a new connection reads a statement."""
+    """The session defaults that affect how the server interprets a statement."""
 
     database: str
     path: tuple[str, ...]
-    """The schemas in which it looks for a name that has none."""
+    """The schema search path for unqualified names."""
     unusual_quotes: str
-    """The kinds of quote within which a backslash does not mean what it usually does."""
+    """The quote characters within which backslash escaping differs from the server's usual rule."""
 
 
 class Dependent(NamedTuple):
-    """Something that needs one of the objects that are to be dropped."""
+    """An object that depends on one of the objects to be dropped."""
 
     text: str
     is_foreign_key: bool
 
 
 class Objects(ABC):
-    """The catalog of one family of servers. A ``family`` of objects is one of ``actions.py``."""
+    """Lists and drops schema objects through the system catalog of one SQL dialect. Object families are defined in
+    ``actions.py``."""
 
     families: frozenset[str]
-    """Those that ``find`` can list. A family leaves this set when the server refuses to list it."""
+    """The object families that ``find`` can list. A family is removed when the server rejects its query."""
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
         self.dialect, self._catalog = dialect, catalog
@@ -74,16 +75,18 @@ class Objects(ABC):
 
     @abstractmethod
     async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
-        """Those of ``tables=`` that exist. Raises ``UsageError`` for a name that no table can have."""
+        """Return the existing tables among ``names``. Raises ``UsageError`` for an invalid table name."""
 
     @abstractmethod
     async def find(
         self, families: Collection[str], names: Collection[str], schemas: Collection[str]
     ) -> list[DatabaseObject]:
-        """At least the objects of these families, names and schemas. An empty name stands for all names."""
+        """Fetch the objects with these families, names and schemas, and possibly more. An empty name matches all
+        names."""
 
     async def find_by_names(self, objects: Collection[DatabaseObject], database: str = "") -> list[DatabaseObject]:
-        """At least the objects with the kinds and names of these. ``database`` replaces an empty schema."""
+        """Fetch the objects with the same kinds and names as ``objects``, and possibly more. ``database`` is the
+        default schema."""
         if not objects:
             return []
         families, names = {family_of(each.kind) for each in objects}, {each.name for each in objects}
@@ -94,7 +97,7 @@ class Objects(ABC):
         return first == second
 
     def may_mean(self, action: Action, found: DatabaseObject, path: Sequence[str] | None = None) -> bool:
-        """Whether the name in an action may refer to this object. ``path`` is the search path, if it is known."""
+        """Return whether the name in an action may refer to this object. ``path`` is the search path, if known."""
         is_same = self.is_same_name
         if action.name and not is_same(action.family, action.name, found.name):
             return False
@@ -108,62 +111,66 @@ class Objects(ABC):
 
     @abstractmethod
     async def serials(self) -> set[str]:
-        """As ``OwnTables.serials``."""
+        """Return the server's internal ids of all tables, if it exposes them."""
 
     @abstractmethod
     def serial_of(self, identity: str) -> str:
-        """As ``OwnTables.serial_of``."""
+        """Extract the server's internal id from an identity string; empty if unknown."""
 
     def lasting_identity(self, identity: str) -> str:
-        """As ``OwnTables.lasting_identity``."""
+        """Return the part of a table's identity that survives a rebuild."""
         return identity
 
     @abstractmethod
     async def body_of(self, routine: DatabaseObject) -> str:
-        """The code of a function or a procedure; empty if the server does not show it."""
+        """Return the source code of a function or procedure; empty if the server hides it."""
 
     async def find_again(self, objects: Collection[DatabaseObject]) -> dict[tuple[str, str], DatabaseObject]:
-        """The objects that have the names of these now, by ``key_of``."""
+        """Fetch the objects that currently have the names of ``objects``, keyed by ``key_of``."""
         found = await self.find_by_names(objects)
         keys = set(map(key_of, objects))
         return {key_of(each): each for each in found if key_of(each) in keys}
 
     async def same(self, noted: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
-        """The keys whose ``present`` identity is proven to be that of the ``noted`` one."""
+        """Return the keys of the objects whose current identity matches their recorded identity."""
         return [key for key, identity in present.items() if noted.get(key) == identity]
 
     async def still_there(self, noted: Collection[DatabaseObject]) -> list[DatabaseObject]:
-        """Those of the noted objects that exist, and that nobody has replaced."""
+        """Return the recorded objects that still exist and have not been replaced."""
         present = await self.find_again(noted)
         then = {key_of(each): each.identity for each in noted}
         same = set(await self.same(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 
     async def add_marks(self, objects: Iterable[DatabaseObject]) -> bool:
-        """Give new objects what their identity needs. Return whether that has changed one."""
+        """Add ownership markers to new objects, if the database needs them for identification. Return whether any
+        object changed."""
         return False
 
     @abstractmethod
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
-        """What is not among these objects, and keeps one of them from being dropped, as far as the user can see."""
+        """Return the other objects that block dropping ``objects``, as far as the user's privileges reveal them."""
 
     @abstractmethod
     async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
-        """Drop these objects in an order that works, without a cascade. Raises ``ClusterError`` if one stays, unless
-        it is of ``SHARED_KINDS``. With ``at_once``, all stay then, if the server can do that."""
+        """Drop the objects in dependency order, without CASCADE.
+
+        Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``SHARED_KINDS``. With
+        ``at_once``, the drop is atomic if the server supports that.
+        """
 
     async def rows(self, sql: str, *values: object) -> list[list[str]]:
-        """The rows of a query, as texts. A table that does not exist has none."""
+        """Run a query, and return its rows as strings. A missing table gives no rows."""
         rows = await self._catalog.ask(lambda connection: connection.rows(sql, values), NO_TABLE)
         return [] if isinstance(rows, Result) else _as_texts(rows)
 
     async def optional_rows(self, topic: str, sql: str, *values: object) -> list[list[str]] | None:
-        """The same for a query that not every server of the family knows; ``None`` if it is refused."""
+        """Run a query that some servers do not support. Return its rows as strings, or ``None`` if it fails."""
         rows = await self._catalog.optional.ask(topic, lambda connection: connection.rows(sql, values))
         return None if isinstance(rows, Result) else _as_texts(rows)
 
     def quoted_name(self, name: str) -> str:
-        """A name of ``tables=`` for a statement. A part that the user has quoted stays as it is."""
+        """Quote a name from ``tables=`` for use in SQL. Parts that are already quoted are unchanged."""
         return ".".join(part if part[0] in '"`' else self.dialect.quoted(part) for part in name_parts(name))
 
 
@@ -174,25 +181,26 @@ def _as_texts(rows: Iterable[Sequence[Any]]) -> list[list[str]]:
 
 
 def key_of(found: DatabaseObject) -> tuple[str, str]:
-    """What no two objects share at the same time."""
+    """Return an object's unique key: its kind and qualified name."""
     return found.kind, found.reference
 
 
 def name_parts(name: str) -> list[str]:
-    """The name of a table of ``tables=``, after that of its schema if it has one."""
+    """Split a name from ``tables=`` into ``[schema, table]`` or ``[table]``."""
     if (parts := _NAME.fullmatch(name)) is None:
         raise UsageError(f"tables: {printable(name)} is not a table name; write it as in your statements")
     return [part for part in parts.groups() if part]
 
 
 def drop_text(objects: Sequence[DatabaseObject], *, if_exists: bool = True) -> str:
-    """The statement that drops objects of one kind."""
+    """Build the DROP statement for objects of one kind."""
     words = f"DROP {objects[0].kind.upper()} IF EXISTS" if if_exists else f"DROP {objects[0].kind.upper()}"
     return f"{words} {', '.join(each.reference for each in objects)}"
 
 
 def in_groups(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObject]]:
-    """The objects for each statement. Tables that refer to each other need one statement, and so do views."""
+    """Group and order objects for DROP statements. Tables share one statement because they may reference each other,
+    and so do views."""
     groups: dict[object, list[DatabaseObject]] = {}
     for each in reversed(list(objects)):
         groups.setdefault(each.kind if each.kind in _ORDER[2:] else key_of(each), []).append(each)
@@ -202,7 +210,8 @@ def in_groups(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObject]]:
 async def drop_in_turns(
     objects: Sequence[DatabaseObject], try_to_drop: Callable[[Sequence[DatabaseObject]], Awaitable[bool]]
 ) -> list[DatabaseObject]:
-    """Drop objects that depend on each other in an unknown order, as long as that makes progress. Return the rest."""
+    """Drop objects with unknown dependencies in repeated passes, until a pass makes no progress. Return the remaining
+    objects."""
     rest = list(objects)
     while rest:
         blocked = []

@@ -36,7 +36,8 @@ _TABLES_IN_QUERY = 50
 _INSERT_IF_ABSENT = re.compile(
     r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
 )
-"""The server refuses this statement unless the table has the key that it names. ``INSERT IGNORE`` proves no key."""
+"""Matches ``INSERT … ON CONFLICT (…) DO NOTHING``, which is idempotent because the server requires the named unique
+key. ``INSERT IGNORE`` does not guarantee such a key."""
 
 
 class SqlTables(OwnTables):
@@ -108,7 +109,7 @@ class SqlTables(OwnTables):
 
     @abstractmethod
     async def are_stored_alike(self, names: Sequence[str]) -> bool:
-        """Whether all of these tables exist, and a write costs the same in each of them."""
+        """Return whether all these tables exist and have the same storage engine or persistence."""
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         return await self._show_no_rows([table.reference for table in (await self._objects.tables(names)).values()])
@@ -165,7 +166,7 @@ class SqlTables(OwnTables):
 
 
 async def ask_as_client(clients: Sessions, sql: str, *values: object) -> Rows:
-    """Send a query on a connection of the clients. It is not counted."""
+    """Run a query on a client connection, without counting it in the report."""
     session = cast("SqlSession", clients.counted_as(0).session())
     try:
         return await session.sql(sql, values)

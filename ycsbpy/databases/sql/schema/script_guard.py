@@ -1,7 +1,7 @@
-"""Checks a script as a whole before its first statement is sent, and learns what its statements create.
+"""Validates a whole script before its first statement is sent, and tracks the objects that it creates.
 
-A script may not leave the URL's database, and may not drop, empty or replace an object that exists and is not proven to
-be the scenario's. ``ledger.py`` knows whose each object is.
+A script may not leave the URL's database, and may not drop, truncate or replace an existing object unless that
+verifiably belongs to the scenario. ``ledger.py`` tracks the owners.
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ if TYPE_CHECKING:
 __all__ = ["ScriptGuard"]
 
 _ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
-"""After these, nothing is left of what the object held."""
+"""The actions that destroy an object's entire content."""
 _WITH_TABLES = frozenset({"database", "schema", "owned"})
-"""To drop one of these drops tables too."""
+"""The object families whose DROP also drops tables."""
 _NOT_OURS = "which exists and is not proven to be this scenario's"
 
 
 class ScriptGuard(Guard):
-    """The guard of one function on an SQL server. ``ScriptSession`` asks it about each text."""
+    """Protects the user's objects from the SQL of one schema hook. ``ScriptSession`` passes each text through it."""
 
     may_be_at_work = False
     is_repeatable = True
@@ -50,13 +50,13 @@ class ScriptGuard(Guard):
     def __init__(self, rights: Rights, objects: Objects) -> None:
         super().__init__(rights)
         self.turns: defaultdict[Sessions, asyncio.Lock] = defaultdict(asyncio.Lock)
-        """Keeps the texts of each ``db`` in the order of their calls, while one of them is checked."""
+        """One lock per ``db``, which keeps SQL texts in call order while one is being validated."""
         self._lock = asyncio.Lock()
         """Protects the ledger and the metadata, because ``after_load`` may run for several tables at once."""
         self._objects = objects
         self._is_mysql = objects.dialect.syntax.is_mysql
         self._single_reader: ScriptReader | None = None
-        """For the statements outside of scripts, which share a connection."""
+        """The parser for statements outside scripts, which share a connection and its settings."""
         self._routines: dict[str, Sequence[str]] = {}
         self._owned_before: list[DatabaseObject] = []
         self._refused_creations: list[Mention] = []
@@ -68,7 +68,8 @@ class ScriptGuard(Guard):
     # -- before a text is sent
 
     async def allowed(self, steps: Sequence[Step], *, is_script: bool) -> list[Statement]:
-        """The statements of a text that are to be sent. Raises ``ScriptRefusedError`` if none may be sent."""
+        """Validate the statements of one SQL text, and return those to send. Raises ``ScriptRefusedError`` if the text
+        is unsafe."""
         async with self._lock:
             return await self._allowed(steps, is_script=is_script)
 
@@ -121,8 +122,11 @@ class ScriptGuard(Guard):
         self._ledger.assign(self._owned_before, Owner.SCENARIO)
 
     def _needs_look(self, mention: Mention, *, is_script: bool) -> bool:
-        """Whether it matters what exists before a statement. The success of a plain ``CREATE`` proves that its object
-        is new, unless its name can also mean another object, or a continued ``after_load`` repeats it."""
+        """Return whether the referenced object must be looked up before the statement runs.
+
+        A successful plain ``CREATE`` proves that its object is new, unless the name is ambiguous or a resumed
+        ``after_load`` repeats the statement.
+        """
         action = mention.action
         if action.verb is Verb.WRITES:
             return False
@@ -133,7 +137,8 @@ class ScriptGuard(Guard):
         return action.family == "function" or not action.name or not mention.placeholder().schema
 
     def _skip_replication(self, statement: Statement) -> bool:
-        """Whether a statement is left out. A replica that misses the schema would stop at the first write."""
+        """Return whether to skip a statement because it changes a replication setting. A replica that missed the schema
+        would stop at the first write."""
         setting = statement.replication_setting
         if not setting or statement.objection:
             return False
@@ -143,7 +148,8 @@ class ScriptGuard(Guard):
         return True
 
     async def _mixes_owners(self, statement: Statement) -> str:
-        """Why an ``ATTACH`` or ``EXCHANGE PARTITION`` is refused; empty for any other statement."""
+        """Return a rejection reason if ``ATTACH`` or ``EXCHANGE PARTITION`` moves the user's rows into a scenario
+        table; otherwise an empty string."""
         tables = mentions_of(statement, (Verb.WRITES, Verb.CHANGES))
         if self.rights.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
             return ""
@@ -155,8 +161,10 @@ class ScriptGuard(Guard):
         return ""
 
     async def _hidden_rename(self, statement: Statement) -> str:
-        """Why a ``CALL`` is refused; empty if it is not. Without serial numbers, a table that the procedure has renamed
-        looks like a new table of the scenario."""
+        """Return a rejection reason if a ``CALL`` may rename a table undetectably; otherwise an empty string.
+
+        Without internal table ids, a table that a procedure has renamed looks like a new scenario table.
+        """
         rights, objects = self.rights, self._objects
         may_claim = rights.purpose.is_of_load or not set(rights.names) <= set(rights.tables)
         if statement.verb != "call" or rights.foreign_serials or rights.is_trusted or not may_claim:
@@ -172,7 +180,8 @@ class ScriptGuard(Guard):
         return ""
 
     async def _note_mistaken_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
-        """Remember the user's tables that the scenario tries to create, with ``IF NOT EXISTS`` or in a ``try``."""
+        """Record the user's existing tables that the scenario tries to create, with ``IF NOT EXISTS`` or by catching
+        the error."""
         ledger, refused = self._ledger, self._refused_creations
         found = [*found, *await ledger.look_up(refused)]
         for mention in (*refused, *(each for each in mentions if each.action.verb is Verb.MAY_CREATE)):
@@ -184,7 +193,7 @@ class ScriptGuard(Guard):
                     self.rights.say(f"warning: {printable(str(table))} exists already, and is not this scenario's")
 
     def _writes_of(self, statement: Statement) -> list[Mention]:
-        """The tables whose rows a statement may change."""
+        """Return references to the tables whose rows a statement may change."""
         actions = [each for each in statement.actions if each.verb in (Verb.WRITES, *REMOVING)]
         if statement.verb in ("with", "update"):
             tokens = tokens_of(statement.step.text, self._objects.dialect.syntax)
@@ -197,7 +206,8 @@ class ScriptGuard(Guard):
         return [Mention(action, statement.path) for action in actions if action.name]
 
     async def _mistaken_write(self, writes: Sequence[Mention]) -> str:
-        """Why a write to a table of ``Rights.mistaken`` is refused; empty if there is no such write."""
+        """Return a rejection reason if a write targets a user's table that the scenario tried to create; otherwise an
+        empty string."""
         if self.rights.is_trusted:
             return ""
         references = " ".join(self.rights.mistaken).lower()
@@ -222,8 +232,10 @@ class ScriptGuard(Guard):
             await self.rights.note_planned(planned)
 
     def _way_out(self, statement: Statement, *, is_strict: bool) -> str:
-        """How a statement leaves the URL's database; empty if it does not. A single statement may name another one,
-        and so may a script if ``tables=`` does."""
+        """Return a rejection reason if a statement drops or leaves the URL's database; otherwise an empty string.
+
+        A single statement may name another database. A script may do so only if ``tables=`` names that database too.
+        """
         home = self._folded(self._state.database)
         for action in statement.actions:
             is_database = action.family == ("schema" if self._is_mysql else "database")
@@ -241,8 +253,12 @@ class ScriptGuard(Guard):
         return self._objects.dialect.folded(database) if self._is_mysql else database
 
     async def _harm(self, statement: Statement, found: Sequence[DatabaseObject], *, is_strict: bool) -> str:
-        """What a statement may take from somebody else. Unless it ``is_strict``, users may delete some rows of a table,
-        and drop what ycsbpy cannot list, such as a role."""
+        """Return a rejection reason if a statement may destroy data that the scenario does not own; otherwise an empty
+        string.
+
+        Without ``is_strict``, it may delete some rows of a table, and drop objects that ycsbpy cannot list, such as
+        roles.
+        """
         is_trusted = self.rights.is_trusted
         if statement.builds_removal and not is_trusted:
             return "builds a statement that removes something, and ycsbpy cannot tell what"
@@ -262,7 +278,7 @@ class ScriptGuard(Guard):
         return ""
 
     async def _repeats_routine(self, action: Action, statement: Statement, target: DatabaseObject) -> bool:
-        """Whether ``CREATE OR REPLACE`` gives a routine the code that it has already. Its owner stays the same."""
+        """Return whether ``CREATE OR REPLACE`` leaves a routine's code unchanged. The routine then keeps its owner."""
         if action.verb is not Verb.REPLACES or action.family != "function":
             return False
         syntax = self._objects.dialect.syntax
@@ -275,15 +291,18 @@ class ScriptGuard(Guard):
         return body in map(unquoted, tokens)
 
     async def _taken_along(self, action: Action, target: DatabaseObject) -> str:
-        """Something of somebody else that a cascade may reach."""
+        """Describe an object outside the scenario that a cascading action may destroy, or return an empty string."""
         if not action.cascades and not (self._is_mysql and target.kind == "schema" and action.verb in _ENDING):
             return ""
         dependents = await self._objects.dependents(list(await self._ledger.present()))
         return next((each.text for each in dependents if each.is_foreign_key or action.verb is not Verb.EMPTIES), "")
 
     async def _is_needed_before_drop(self, statement: Statement, found: Sequence[DatabaseObject]) -> bool:
-        """Whether to send a statement of ``before_drop``. A plain ``DROP`` of the scenario's objects is left to the
-        drop, which removes all of them or none. Any other statement may save rows, as a rename does."""
+        """Return whether to send a statement of the ``before_drop`` hook.
+
+        A plain ``DROP`` of the scenario's objects is skipped, because ycsbpy's own drop removes all of them or none.
+        Other statements, such as a rename, may preserve rows.
+        """
         rights = self.rights
         removals = mentions_of(statement, REMOVING)
         targets = [target for each in removals for target in self._ledger.targets(each, found)]
@@ -292,7 +311,7 @@ class ScriptGuard(Guard):
         if targets and all(map(self._goes_with_drop, targets)) and statement.verb in ("drop", "truncate"):
             return False
         mistaken_write = await self._mistaken_write(self._writes_of(statement))
-        if rights.is_ready:  # it may take back what the schema has done to a table of somebody else
+        if rights.is_ready:  # the hook may undo the schema's changes to a user's table
             statement = statement._replace(actions=[each for each in statement.actions if each.verb in _ENDING])
             statement = statement._replace(builds_removal=False)
         if reason := await self._harm(statement, found, is_strict=not rights.is_ready) or mistaken_write:
@@ -305,12 +324,12 @@ class ScriptGuard(Guard):
     # -- while its statements are sent
 
     async def sending(self, statement: Statement) -> None:
-        """Call this before a statement is sent. The server may finish it although the command is killed."""
+        """Record a statement before it is sent, because the server may complete it even if ycsbpy is killed."""
         self._has_run_code |= statement.runs_code
         if self.rights.note_sent is None or statement.verb not in ("create", "alter"):
             return
         tables = [each for each in mentions_of(statement, CREATING) if each.action.family == "table"]
-        if not any(map(self._ledger.names_users_object, tables)):  # a continued load would take it for its own work
+        if not any(map(self._ledger.names_users_object, tables)):  # or a resumed load would claim the table
             self.rights.sent.add(_checksum(statement))
             async with self._lock:
                 await self.rights.note_sent()
@@ -319,8 +338,11 @@ class ScriptGuard(Guard):
         self._ledger.record(mentions_of(statement), is_certain=not statement.runs_code)
 
     def failed(self, statement: Statement, *, is_certain: bool, is_script: bool) -> None:
-        """Unless it ``is_certain`` that the statement has done nothing, it has created those of its objects that are
-        known to have been absent before it."""
+        """Record a failed statement.
+
+        ``is_certain`` means that it had no effect. Otherwise, it is assumed to have created those of its objects that
+        were known to be absent before.
+        """
         if is_certain and not statement.runs_code:
             self.rights.sent.discard(_checksum(statement))
             self._refused_creations += mentions_of(statement, CREATING)
@@ -331,17 +353,18 @@ class ScriptGuard(Guard):
         self.may_be_at_work |= not is_certain
 
     def may_be_repeated(self, statement: Statement) -> bool:
-        """Whether an earlier call of ``after_load`` may have done this statement."""
+        """Return whether an earlier ``after_load`` call may already have executed this statement."""
         return self.rights.sent_before is None or _checksum(statement) in self.rights.sent_before
 
     async def meets_own_work(self, statement: Statement) -> bool:
-        """Whether the object that such a statement has met is the one that it has created then."""
+        """Return whether an "already exists" error refers to the object that this statement created in an earlier
+        ``after_load`` call."""
         ledger, creations = self._ledger, mentions_of(statement, CREATING)
         found = await ledger.look_up(creations)
         if self.rights.sent_before is None:  # then at least an index must be on the table that the statement names
             return all(ledger.targets(each, found) for each in creations if each.action.family == "index")
         if len(targets := [target for each in creations for target in ledger.targets(each, found)]) == 1:
-            ledger.assign(targets, Owner.NEW)  # that call may have been killed before it could note it
+            ledger.assign(targets, Owner.NEW)  # that call may have been killed before recording it
         return True
 
     # -- after the function
@@ -367,8 +390,11 @@ class ScriptGuard(Guard):
         return Holdings(list(tables), [*owned, *new], kept)
 
     def _is_claimable(self, table: DatabaseObject, *, has_failed: bool) -> bool:
-        """Whether a table of ``tables=`` is the scenario's. SQL code can create a table without naming it, so a table
-        of unknown origin counts unless there is evidence against that."""
+        """Return whether a table in ``tables=`` belongs to the scenario.
+
+        Stored code can create a table without naming it, so a table of unknown origin counts unless there is contrary
+        evidence.
+        """
         ledger = self._ledger
         if self._may_be_swapped(table):
             return False
@@ -379,7 +405,8 @@ class ScriptGuard(Guard):
         return self._has_run_code or not has_failed
 
     def _may_be_swapped(self, found: DatabaseObject) -> bool:
-        """Whether a routine may have put another table in the place of the scenario's, and no serial number tells."""
+        """Return whether a stored routine may have replaced the scenario's table with another one, and no internal id
+        can verify it."""
         if not self._has_run_code or found.kind != "table" or self._objects.serial_of(found.identity):
             return False
         if self._ledger.owner_of(found) is Owner.NEW:

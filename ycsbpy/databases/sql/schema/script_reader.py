@@ -1,6 +1,7 @@
-"""Reads what the statements of a function do, also inside of ``DO`` and of routines that it defines and calls.
+"""Analyses the effects of a hook's SQL statements, including ``DO`` blocks and routines that the hook defines and
+calls.
 
-The meaning of a statement depends on those before it: they may have changed the search path, or the rules for quotes.
+A statement's meaning depends on earlier statements, which may have changed the search path or the quoting rules.
 """
 
 from __future__ import annotations
@@ -28,32 +29,32 @@ _BEFORE_STATEMENT = frozenset({";", "begin", "atomic", "then", "else", "loop", "
 _REMOVING_WORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
 _ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
 _REPLICATION = re.compile(r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?=")
-"""mysqldump writes these settings for the restore of a whole server."""
+"""Matches the replication settings that mysqldump writes for restoring a whole server."""
 
 
 class Statement(NamedTuple):
     step: Step
     verb: str
-    """Its first word, in lower case."""
+    """The statement's first keyword, in lower case."""
     actions: Sequence[Action]
     path: tuple[str, ...] | None
-    """The schemas in which the server looks for a name that has none; ``None`` if they are not known."""
+    """The schema search path for unqualified names; ``None`` if unknown."""
     runs_code: bool
-    """Whether it may create objects that it does not name."""
+    """Whether the statement runs code that may create objects without naming them."""
     builds_removal: bool
-    """Whether it sends a text as a statement, which may remove something."""
+    """Whether the statement executes dynamic SQL that may be destructive."""
     objection: str
-    """Why it must not be in a script, whatever the database has."""
+    """The reason why the statement is never allowed in a script, or an empty string."""
     is_about_notes: bool
     replication_setting: str
-    """The setting of replication that it changes, if any."""
+    """The replication setting that the statement changes, if any."""
 
 
 class ScriptReader:
-    """Reads the statements of one connection, in their order."""
+    """Analyses one connection's statements in order, tracking the session settings that affect parsing."""
 
     def __init__(self, syntax: Syntax, state: SessionState, routines: dict[str, Sequence[str]]) -> None:
-        """``routines`` has the tokens of the definitions that were read so far, by their names."""
+        """Start from the session ``state``. ``routines`` maps the routines defined so far to their tokens."""
         self._syntax, self._state, self._routines = syntax, state, routines
         self._path: tuple[str, ...] | None = state.path
         self._unusual_quotes = state.unusual_quotes
@@ -95,7 +96,7 @@ class ScriptReader:
         return statement
 
     def _code_run_by(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
-        """The tokens of a block, and of the known routines that a statement calls."""
+        """Yield the tokens of a code block, and of the known routines that the statement calls."""
         pending, called = [self._with_body(tokens) if is_block else tokens], set[str]()
         if is_block:
             yield pending[0]
@@ -106,7 +107,7 @@ class ScriptReader:
                 yield pending[-1][1:]
 
     def _with_body(self, tokens: Sequence[str]) -> Sequence[str]:
-        """PostgreSQL has the code of a block or a routine in quotes."""
+        """Expand the quoted body of a PostgreSQL block or routine into tokens."""
         if self._syntax.is_mysql or tokens[0].lower() not in ("do", "create"):
             return tokens
         parts = ([";", *tokens_of(unquoted(each), self._syntax), ";"] if _is_text(each) else [each] for each in tokens)
@@ -149,7 +150,7 @@ class ScriptReader:
 
 
 def _inner_statements(tokens: Sequence[str]) -> Iterator[Sequence[str]]:
-    """All that may be a statement within some code."""
+    """Yield every token sequence in a code block that may be a statement."""
     end = len(tokens)
     for at in reversed(range(len(tokens))):
         if tokens[at] == ";":

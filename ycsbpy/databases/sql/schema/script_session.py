@@ -1,5 +1,5 @@
-"""The session of a function that may change the schema. Its ``sql`` also takes a whole script, and sends
-only what the function's guard allows (``script_guard.py``)."""
+"""The session for hooks that may change the schema. Its ``sql`` also accepts whole scripts, and sends only the
+statements that ``script_guard.py`` allows."""
 # ruff: noqa: SLF001  a script has a session of its own
 
 from __future__ import annotations
@@ -31,19 +31,20 @@ __all__ = ["ScriptSession"]
 _SETTING = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
 _BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _DEFINITION = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
-"""A statement that is done wholly or not at all. ``CONCURRENTLY`` can leave an index that does not work."""
+"""Matches atomic DDL statements. ``CONCURRENTLY`` is excluded, because it can leave an invalid index."""
 _WITHOUT_NAME = re.compile(
     r"\s*(create\s+(unique\s+)?index\s+(concurrently\s+)?on\s"
     r"|alter\s.*\badd\s+(foreign\s+key|unique|(unique\s+)?(index|key)|check)\s*\()",
     re.IGNORECASE | re.DOTALL,
 )
-"""An index or a constraint that the server names, and so makes a second time without an error."""
+"""Matches DDL for an unnamed index or constraint. Repeating it silently creates a duplicate."""
 _EXISTS = frozenset(
     """duplicate_table duplicate_object duplicate_column duplicate_function duplicate_schema table_exists_error
     dup_keyname dup_fieldname multiple_pri_key fk_dup_name mysql_1826 sp_already_exists trg_already_exists""".split()  # noqa: SIM905  shorter
 )
 _EXISTS_BY_TEXT = ("multiple primary keys", "Duplicate key on write or update")
-"""For a second primary key on PostgreSQL, and a second foreign key of one name on MariaDB. Their errors are general."""
+"""The "already exists" messages that have only a generic error code: a second primary key on PostgreSQL, and a
+duplicate foreign key name on MariaDB."""
 _STILL_BUILDING = "a background job is trying to add the same index"
 _POLL_S = 2.0
 
@@ -54,7 +55,8 @@ class _GuardedTransaction(SqlTransaction):
 
 
 class ScriptSession(SqlSession):
-    """A script gets a connection of its own, which is closed afterwards, and its settings with it."""
+    """A session that can run SQL scripts. Each script gets its own connection, which is then closed to discard its
+    settings."""
 
     _transaction_class = _GuardedTransaction
 
@@ -76,7 +78,7 @@ class ScriptSession(SqlSession):
         return self._run(steps, _guard())
 
     async def _run(self, steps: Sequence[Step], guard: ScriptGuard) -> Rows:
-        """Returns the rows of the last statement."""
+        """Validate and run a script, and return the rows of its last statement."""
         session, rows = SqlSession(self.sessions), Rows()
         try:
             async with guard.turns[self.sessions]:
@@ -92,7 +94,8 @@ class ScriptSession(SqlSession):
         return rows
 
     async def _send_step(self, session: SqlSession, statement: Statement, guard: ScriptGuard) -> Rows:
-        """It is not prepared, and a ``$1`` in it belongs to a function."""
+        """Send one script statement as plain text. A ``$1`` in it belongs to a function body, and is not a
+        parameter."""
         plain = SqlStatement(
             text=statement.step.text.encode(),
             id=0,
@@ -110,8 +113,10 @@ class ScriptSession(SqlSession):
             raise StatementError(outcome, name, detail, is_mistake=error.is_mistake) from None
 
     def _for_pooler(self, steps: Sequence[Step]) -> Sequence[Step]:
-        """A pooler keeps the server's connection, and may give each transaction another one. So a script with settings
-        is one transaction, which takes them back at its end."""
+        """Behind a pooler, wrap a script that changes settings in one transaction, which resets them at its end.
+
+        A pooler reuses server connections, and may give each transaction a different one.
+        """
         if not self.sessions.dialect.has_pooler or not any(_SETTING.match(step.text) for step in steps):
             return steps
         ending = ("SET CONSTRAINTS ALL IMMEDIATE", "RESET ALL", "RESET SESSION AUTHORIZATION", "RESET ROLE", "COMMIT")
@@ -126,7 +131,8 @@ def _guard() -> ScriptGuard:
 
 
 def _is_idempotent(statement: Statement) -> bool:
-    """Whether a second call of ``after_load`` skips the statement, or repeats it without harm. A function may write."""
+    """Return whether a retry of ``after_load`` would skip this statement or repeat it harmlessly. Function calls are
+    assumed to write."""
     text = statement.step.text
     if statement.verb in ("select", "set"):
         return "(" not in text.lower().replace("version()", "")
@@ -136,13 +142,13 @@ def _is_idempotent(statement: Statement) -> bool:
 
 
 async def _send_one(session: SqlSession, text: str, values: Sequence[object]) -> Rows:
-    """Send a statement that is no script, on the connection of its session."""
+    """Validate a single statement, and send it on the session's connection."""
 
     def send() -> Any:
         return SqlSession.sql(session, text, values)
 
     if not isinstance(text, str):
-        return cast("Rows", await send())  # which says what is wrong
+        return cast("Rows", await send())  # raises the TypeError
     guard = _guard()
     async with guard.turns[session.sessions]:
         statements = await guard.allowed([Step(text, 1)], is_script=False)
@@ -150,8 +156,10 @@ async def _send_one(session: SqlSession, text: str, values: Sequence[object]) ->
 
 
 async def _send_after_earlier_job(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
-    """TiDB goes on building an index after a restart, and calls it a duplicate before it is ready. Wait for that job,
-    which may still fail."""
+    """Send a statement, retrying while an earlier TiDB job is still building the same index.
+
+    TiDB resumes an index build after a restart, and reports a duplicate even though the build may still fail.
+    """
     for _ in range(round(timeout_s / _POLL_S)):
         try:
             return await send()
@@ -170,8 +178,11 @@ async def _send(
     *,
     is_script: bool,
 ) -> Rows:
-    """Send a statement, and tell the guard what became of it. A continued ``after_load`` passes over what it has
-    created before, except in a transaction, which each error ends on PostgreSQL."""
+    """Send a statement, and report its outcome to the guard.
+
+    A resumed ``after_load`` ignores "already exists" for objects that it created earlier. This does not apply in a
+    transaction, which any error aborts on PostgreSQL.
+    """
     text, say = statement.step.text, guard.rights.say
     may_be_repeated = guard.may_be_repeated(statement)
     await guard.sending(statement)
