@@ -1,1 +1,1 @@
-"""Turns the statements and values of a scenario into what the engine sends."""
+"""Converts a scenario's SQL statements and parameters to the form that the native engine sends."""

@@ -1,4 +1,4 @@
-"""Asks the server about the table of a load's inserts: in which order they may be sent, and whether as a ``COPY``."""
+"""Inspects the target table of a load's inserts, to decide whether they may be reordered or sent as a ``COPY``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     Query = Callable[..., Awaitable[Sequence[tuple[Any, ...]]]]
-    """Takes a text and its values."""
+    """A function that runs an SQL text with parameters, and returns the rows."""
 
 __all__ = ["Target", "TargetColumn", "find_in_mysql", "find_in_postgres"]
 
@@ -21,7 +21,8 @@ _POSTGRES_TABLE = """SELECT oid::text FROM pg_class
             SELECT FROM pg_depend JOIN pg_proc ON pg_proc.oid = refobjid AND refclassid = 'pg_proc'::regclass
             WHERE classid = 'pg_attrdef'::regclass AND objid = pg_attrdef.oid AND provolatile <> 'i' AND probin IS NULL
         )))"""
-"""A default may read other rows if it calls a user's function that is not written in C."""
+"""The query for a table's OID, if inserts into it have no side effects. A default that calls a user function not
+written in C is assumed to read other rows."""
 _POSTGRES_PARENTS = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
 _POSTGRES_COLUMNS = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
@@ -41,19 +42,22 @@ class TargetColumn(NamedTuple):
 
 
 class Target(NamedTuple):
-    """A table in which an insert does nothing but store its row. It is no view, and has no triggers, no rules and no
-    default that reads."""
+    """A table whose inserts have no side effects. It is not a view, and has no triggers, rules or defaults that read
+    data."""
 
     table: str
-    """The same for all ways to write its name."""
+    """A canonical table identifier, independent of how the name is spelled."""
     parents: frozenset[str]
-    """The tables to which its foreign keys refer."""
+    """The tables that this table's foreign keys reference."""
     columns: Sequence[TargetColumn] = ()
-    """Only on a server that takes ``COPY``."""
+    """The table's columns; empty unless the server supports ``COPY``."""
 
 
 async def find_in_postgres(query: Query, name: str) -> Target | None:
-    """Other servers with this protocol have other catalogs, and an error would end the transaction."""
+    """Inspect a PostgreSQL table. Return ``None`` if its inserts may have side effects.
+
+    Compatible servers also give ``None``: their catalogs differ, and an error would abort the transaction.
+    """
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
         return None
@@ -65,7 +69,10 @@ async def find_in_postgres(query: Query, name: str) -> Target | None:
 
 
 async def find_in_mysql(query: Query, name: str) -> Target | None:
-    """Tables whose names differ only in their case or their database count as one, which is the careful side."""
+    """Inspect a MySQL table. Return ``None`` if its inserts may have side effects.
+
+    To be safe, tables whose names differ only in case or database count as the same table.
+    """
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")
     schema = given_schema[0] if given_schema else usual_schema

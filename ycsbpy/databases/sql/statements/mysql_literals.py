@@ -1,4 +1,4 @@
-"""The refusals of ``mysql.prepare=never``, which writes values into statements (``ext/servers/mysql/literals.hpp``)."""
+"""Safety checks for ``mysql.prepare=never``, which embeds values as literals (``ext/servers/mysql/literals.hpp``)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ CHARACTER_SETS = "SELECT @@character_set_client, @@character_set_connection"
 
 
 def check_character_sets(*names: object) -> None:
-    """Refuse a session that would change the characters of a literal. ``names`` are the row of ``CHARACTER_SETS``."""
+    """Raise ``UsageError`` unless the session's character sets are utf8mb4, because others would alter literals.
+    ``names`` is the result row of ``CHARACTER_SETS``."""
     for name in names:
         if name != "utf8mb4":
             raise UsageError(
@@ -22,6 +23,7 @@ def check_character_sets(*names: object) -> None:
 
 
 def check_quotes(text: str) -> None:
-    """Refuse a statement in which ``sql_mode`` decides where a string ends. A value could end up inside the string."""
+    """Raise ``UsageError`` for a backslash-escaped quote. The string's end would depend on ``sql_mode``, so a value
+    could land inside the string."""
     if re.search(r"""\\['"]""", text.replace("\\\\", "")):
         raise UsageError("db.sql: with mysql.prepare=never, write a quote in a string twice, not after a backslash")

@@ -1,7 +1,7 @@
-"""Finds the marks of a statement that meet a column without a zone, such as a ``DATETIME``.
+"""Finds the placeholders that belong to a MySQL column without a time zone, such as ``DATETIME``.
 
-Such a column gets a moment in UTC, whereas a ``TIMESTAMP`` needs it in the session's zone. MySQL does not tell the
-types of marks, so they come from the columns of the tables that the statement names.
+Such a column gets an aware datetime in UTC, whereas a ``TIMESTAMP`` needs it in the session's zone. MySQL does not
+report parameter types, so they are inferred from the columns of the tables in the statement.
 """
 
 from __future__ import annotations
@@ -33,7 +33,10 @@ class _Column(NamedTuple):
 
 
 def find_marks_in_utc(text: str) -> Generator[Question, Sequence[tuple[Any, ...]], set[int]]:
-    """Return where those marks begin. The connection answers the question, as it does for PostgreSQL's types."""
+    """Return the text offsets of the placeholders whose datetimes must stay in UTC.
+
+    This generator yields a catalog query, and the connection sends back its rows.
+    """
     pieces = list(split_pieces(text, MYSQL))
     written = [piece[0].strip('`"') for piece in pieces]
     names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _NAME.fullmatch(word))
@@ -51,7 +54,7 @@ def find_marks_in_utc(text: str) -> Generator[Question, Sequence[tuple[Any, ...]
 
 
 def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Iterator[tuple[int, _Column]]:
-    """For the place of each word in the rows of ``INSERT … VALUES``, the column that it fills."""
+    """Yield the index and target column of each token in the rows of ``INSERT … VALUES``."""
     if words[0] not in ("insert", "replace") or "values" not in words or "select" in words[: words.index("values")]:
         return
     head = words[: words.index("values")]
@@ -69,7 +72,8 @@ def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Itera
 
 
 def _nearest_times(words: Sequence[str], at: int, columns: Sequence[_Column]) -> list[_Column]:
-    """The columns with the name of the last time before a mark; of the next one, if the mark begins a comparison."""
+    """Return the date or time columns named closest before a placeholder, or after it if the placeholder begins a
+    comparison."""
     before, after = words[:at][::-1], words[at + 1 :]
     is_left_side = bool(after) and after[0] in (*COMPARISONS, "between")
     for word in (*after, *before) if is_left_side else (*before, *after):

@@ -1,4 +1,4 @@
-"""Reads as much of a user's own SQL as is needed to send it: its marks for values, and whether it can write."""
+"""Parses just enough of a scenario's SQL to send it: its placeholders, and whether it can write."""
 
 from __future__ import annotations
 
@@ -34,24 +34,25 @@ __all__ = [
 
 
 class Effect(IntEnum):
-    """What a statement can do. ``ext/bindings/sql_channel.pxi`` has the same numbers."""
+    """The possible effect of a statement on data and transactions. The values must match
+    ``ext/bindings/sql_channel.pxi``."""
 
     READS = 0
     WRITES = 1
     STEERS = 2
-    """It begins or rolls back a transaction, or changes the session."""
+    """The statement begins or rolls back a transaction, or changes a session setting."""
     COMMITS = 3
     UNKNOWN = 4
-    """It may write and commit, as a procedure or a change of the schema does."""
+    """The statement may write and commit, like a procedure call or DDL."""
 
 
 class Syntax(NamedTuple):
-    """How a family of servers writes statements and values. ``tokens`` finds marks, words, and the quotes and comments
-    in which these do not count."""
+    """The lexical rules and value conversion of an SQL dialect. ``tokens`` matches placeholders, words, quoted strings
+    and comments."""
 
     tokens: re.Pattern[str]
     skipped: tuple[str, ...]
-    """The patterns of those quotes and comments."""
+    """The patterns for quoted strings and comments, inside which placeholders and keywords are ignored."""
     is_mysql: bool
     plain_value: Callable[[object], object]
 
@@ -67,28 +68,28 @@ class Parsed(NamedTuple):
 
 
 class Place(Enum):
-    """Where a mark stands in its statement."""
+    """The syntactic context of a placeholder."""
 
     COMPARED = auto()
-    """It is all of one side of a comparison."""
+    """The placeholder is one entire side of a comparison."""
     IN = auto()
     NOT_IN = auto()
     IN_SUM = auto()
-    """It is added or subtracted."""
+    """The placeholder is an operand of an addition or subtraction."""
     ELSEWHERE = auto()
 
 
 class Mark(NamedTuple):
-    """One ``$1`` in a text. ``value`` is 0 for that one."""
+    """One occurrence of a placeholder in an SQL text. ``value`` is the parameter index: 0 for ``$1``."""
 
     value: int
     start: int
     end: int
     place: Place
     width: int = 0
-    """If it is alone in ``IN (…)``, how many columns are compared."""
+    """The number of compared columns if the placeholder is alone in ``IN (…)``, otherwise 0."""
     end_of_list: int = 0
-    """Then also the place after the closing parenthesis."""
+    """The offset after the closing parenthesis, if the placeholder is alone in ``IN (…)``."""
 
 
 _EFFECTS = {
@@ -98,11 +99,13 @@ _EFFECTS = {
     **dict.fromkeys(("commit", "end"), Effect.COMMITS),
 }
 _INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
-"""How the statements begin with which TiDB and MySQL verify a table. They only read, and not all can be prepared."""
+"""The leading keywords of TiDB's and MySQL's table verification statements. They only read, and some cannot be
+prepared."""
 MOST_VALUES = 65_535
 _MAX_SHORT_TEXTS, _MAX_LONG_TEXTS, _SHORT_TEXT_LENGTH = 25_000, 2000, 200
 _MYSQL_PLACEHOLDER = "\0"
-"""``kPlaceholder`` in ``ext/servers/mysql/literals.hpp``."""
+"""The internal placeholder character for MySQL. It must match ``kPlaceholder`` in
+``ext/servers/mysql/literals.hpp``."""
 _MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _SIGN = re.compile(r"[<>=!]+|\S")
 COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
@@ -113,12 +116,13 @@ _ids = itertools.count(1)
 
 
 def cache_size_for(text: str) -> int:
-    """How many such statements the client caches. Those of ``oltp`` with all its tables fit."""
+    """Return the client's cache capacity for statements of this length. It suffices for ``oltp`` with all its
+    tables."""
     return _MAX_SHORT_TEXTS if len(text) <= _SHORT_TEXT_LENGTH else _MAX_LONG_TEXTS
 
 
 def parse(text: str, syntax: Syntax) -> Parsed:
-    """Find a statement's marks and its effect. Raises ``UsageError`` for a text that cannot be sent."""
+    """Find a statement's placeholders and effect. Raises ``UsageError`` if the text cannot be sent."""
     return _CACHED_PARSERS[cache_size_for(text)](text, syntax)
 
 
@@ -146,7 +150,7 @@ _CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_MAX_SHORT_TEXTS, 
 
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
-    """Whether a statement runs other statements, which may commit before one of them fails."""
+    """Return whether a statement runs other statements, which may commit before one of them fails."""
     verb = next(_words(text, syntax), "")
     return verb in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
 
@@ -156,7 +160,7 @@ def _words(text: str, syntax: Syntax) -> Iterator[str]:
 
 
 def find_marks(text: str, syntax: Syntax) -> list[Mark]:
-    """The marks of a statement, with what their neighbours say about them."""
+    """Return a statement's placeholders, each with its syntactic context."""
     pieces = list(split_pieces(text, syntax))
     names = [piece[0].lower() for piece in pieces]
     marks = []
@@ -171,7 +175,7 @@ def find_marks(text: str, syntax: Syntax) -> list[Mark]:
 
 
 def split_pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
-    """The tokens and the signs between them, without comments."""
+    """Yield a statement's tokens, including operators and punctuation, but not comments."""
     end = 0
     for token in syntax.tokens.finditer(text):
         yield from _SIGN.finditer(text, end, token.start())
@@ -200,7 +204,7 @@ def _place(names: Sequence[str], at: int) -> Place:
 
 
 def _opening(names: Sequence[str], inside: int) -> int:
-    """The place of the parenthesis before a piece that is inside of it. The search ends early in a long list."""
+    """Return the index of the opening parenthesis that encloses a token, or 0 if there is none nearby."""
     depth = 0
     for at in range(inside, max(-1, inside - _FARTHEST_OPENING), -1):
         depth += (names[at] == ")") - (names[at] == "(")
@@ -210,7 +214,7 @@ def _opening(names: Sequence[str], inside: int) -> int:
 
 
 def _width(names: Sequence[str], last: int) -> int:
-    """The number of columns in the operand that ends at ``last``, such as 2 in ``(a, b)``."""
+    """Return the number of columns in the operand that ends at ``last``, such as 2 for ``(a, b)``."""
     if last < 0 or names[last] != ")":
         return 1
     opening = _opening(names, last - 1)
@@ -220,7 +224,8 @@ def _width(names: Sequence[str], last: int) -> int:
 
 
 def refuse_unsupported(text: str, syntax: Syntax) -> None:
-    """Raise for a text that cannot be sent, or after which the server waits for a stream of data or sends one."""
+    """Raise an error for SQL that contains a zero byte, or that streams data to or from the client, such as ``COPY …
+    FROM STDIN``."""
     if "\0" in text:
         raise UsageError(
             "db.sql: the statement contains a zero byte; pass bytes as a parameter, with a placeholder such as $1"
@@ -252,8 +257,8 @@ def _effect(words: list[str]) -> Effect:
 
 
 def _has_values(words: list[str]) -> bool:
-    """Whether the marks of a statement stand for values of the caller. In the definition of a function or of a prepared
-    statement, marks stand for its own arguments."""
+    """Return whether a statement's placeholders take the caller's values. In a routine definition or PREPARE, they
+    refer to its own arguments instead."""
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
 
 
@@ -263,14 +268,14 @@ def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
 
 
 def _nested_comment(depth: int) -> str:
-    """The pattern of PostgreSQL's comment, which can have comments inside."""
+    """Build a regular expression for PostgreSQL block comments, nested up to ``depth`` levels."""
     inner = f"|{_nested_comment(depth - 1)}" if depth > 1 else ""
     return rf"/\*(?>[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
 
 
 _ESCAPED = r"'(?>[^'\\]|\\.|'')*+'"
 POSTGRES = _syntax(
-    rf"[Ee]{_ESCAPED}(?>[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # such a text can go on in the next line
+    rf"[Ee]{_ESCAPED}(?>[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # an escape string can continue on the next line
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
     r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,

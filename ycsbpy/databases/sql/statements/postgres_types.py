@@ -1,11 +1,12 @@
-"""Chooses the types of a statement's marks for PostgreSQL, so that a value means what it means in MySQL.
+"""Chooses PostgreSQL parameter types so that a Python value behaves as it does in MySQL.
 
-Neither simple rule is enough. If each value has its own type, a ``float`` defeats the index of a ``numeric`` column,
-and an ``int`` finds no procedure for a ``smallint``. If the server infers all types, as with pgbench, ``SELECT $1``
-returns a text, and ``quantity * $1`` refuses 1.5. So a value has its own type, unless the server shows that another one
-fits better. To show that, it parses the statement without running it, once for each kind of value that a mark gets.
+Neither simple rule is enough. If each value keeps its natural type, a ``float`` defeats the index of a ``numeric``
+column, and an ``int`` matches no procedure that takes a ``smallint``. If the server infers all types, as with pgbench,
+``SELECT $1`` returns text, and ``quantity * $1`` rejects 1.5. So a value keeps its natural type unless the server
+infers a better one. For this, the server describes the statement without running it, once per parameter and kind of
+value.
 
-This module does no I/O. Its generators yield a ``Question``, and the connection sends them the answer.
+This module does no I/O. Its generators yield a ``Question``, and the connection sends back the response.
 """
 
 from __future__ import annotations
@@ -21,11 +22,11 @@ if TYPE_CHECKING:
 
     Outcome = TypeVar("Outcome")
     Asking = Generator["Question", Sequence[tuple[int, ...]] | str, Outcome]
-    """An answer has rows, or is the code of an error about the statement's text."""
+    """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
 __all__ = ["MarkTypes", "Question"]
 
-# PostgreSQL's numbers for types
+# PostgreSQL type OIDs
 _INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
 _FLOAT4, _FLOAT8, _DATE, _TIME, _TIMESTAMP, _TIMESTAMPTZ, _INTERVAL = 700, 701, 1082, 1083, 1114, 1184, 1186
 _CHAR, _VARCHAR, _NUMERIC, _UUID, _JSONB = 1042, 1043, 1700, 2950, 3802
@@ -46,7 +47,7 @@ _FIRST_CHOICES = {
     Kind.BYTES: _BYTEA,
     Kind.INTERVAL: _INTERVAL,
 }
-"""The server infers the types of all other kinds."""
+"""The type OID to try first for each value kind. For other kinds, the server infers the type."""
 _OWN_TYPES = {
     Kind.DATE: _DATE,
     Kind.TIME: _TIME,
@@ -58,27 +59,29 @@ _OWN_TYPES = {
     Kind.LIST_OF_INTEGERS: _INT8_ARRAY,
     Kind.LIST_OF_FLOATS: _FLOAT8_ARRAY,
 }
-"""Of those other kinds, if the server infers nothing or something wrong."""
+"""The type OID for each value kind if the server infers no type, or a wrong one."""
 _WRONG_INFERENCES = {
     Kind.DATE: (_INTERVAL, *_NUMBERS),
     Kind.DATETIME: (_INTERVAL, *_NUMBERS),
     Kind.MOMENT: (_INTERVAL, *_NUMBERS),
 }
 _WRITTEN_BY_TYPE = (Kind.BOOLEAN, Kind.LIST, Kind.LIST_OF_INTEGERS, Kind.LIST_OF_FLOATS)
-"""Their texts depend on the type, so that cannot be left to the server."""
+"""The value kinds whose text encoding depends on the parameter type, so the type must be explicit."""
 _ERRORS_OF_TYPES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42846", "0/22023")
 _SAVEPOINT = b"ycsbpy_types"
 
 
 class Question(NamedTuple):
-    """With ``types``, the server describes the statement. Without them, it runs the statement."""
+    """A request that the connection sends for a type lookup. With ``types``, the statement is only described; otherwise
+    it is executed."""
 
     text: bytes
     types: Sequence[int] | None = None
 
 
 class _Description(NamedTuple):
-    """The server has accepted the types ``given``. It has then inferred those of the other marks and of the columns."""
+    """The result of describing a statement: the types that were ``given``, and the resolved parameter and column
+    types."""
 
     given: Sequence[int]
     marks: Sequence[int]
@@ -86,24 +89,30 @@ class _Description(NamedTuple):
 
 
 class MarkTypes:
-    """The types for the marks of one text. All connections share them."""
+    """The PostgreSQL parameter types chosen for one statement, shared by all connections."""
 
     longest_wait_s = 0.5
-    """For another connection's ``lookup``, which may be blocked by a lock that the waiting connection holds."""
+    """The maximum wait for another connection's type lookup, which may be blocked by a lock that the waiting connection
+    holds."""
 
     def __init__(self, text: bytes, marks: int, *, compared: Collection[int], are_stored: bool) -> None:
-        """``compared`` are the marks that are one whole side of a comparison. Values ``are_stored`` if the statement
-        only inserts them."""
+        """Start with no types chosen.
+
+        ``compared`` has the parameters that form one entire side of a comparison. ``are_stored`` means that the
+        statement only inserts its parameters.
+        """
         self.text, self.marks, self.compared, self.are_stored = text, marks, compared, are_stored
         self.chosen = [_NOT_CHOSEN] * (marks * len(Kind))
-        """For each mark, the type for each kind of value."""
+        """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
         """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
 
     def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> Asking[None]:
-        """Choose the missing types for values, of which each is a mark and a kind. If the server accepts no types,
-        nothing is chosen, and the statement then gets the server's error."""
-        if is_in_transaction:  # a refusal would end it
+        """Choose the missing types for ``values``, which are pairs of parameter index and value kind.
+
+        If the server accepts no types, nothing is chosen, and executing the statement raises the server's error.
+        """
+        if is_in_transaction:  # an error would abort the transaction
             yield Question(b"SAVEPOINT " + _SAVEPOINT)
         while (kinds := self._kinds_to_ask_for(values)) is not None:
             types = yield from _Choice(self, kinds, is_in_transaction).types()
@@ -115,8 +124,9 @@ class MarkTypes:
 
     @staticmethod
     def text_of_list(items: Sequence[object], chosen_type: int) -> str | None:
-        """The text of a list, if its type needs another one than the usual array."""
-        with suppress(TypeError, ValueError):  # the server then says what is wrong with the usual one
+        """Encode a list for a parameter type that needs a special format, such as JSON. Return ``None`` if the default
+        array literal will do."""
+        with suppress(TypeError, ValueError):  # the server then rejects the default encoding
             if chosen_type in (_JSON, _JSONB):
                 return json_text(items)
             if chosen_type in (_TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY) and bytes in map(type, items):
@@ -124,7 +134,10 @@ class MarkTypes:
         return None
 
     def _kinds_to_ask_for(self, values: Iterable[tuple[int, int]]) -> list[Kind] | None:
-        """One kind for each mark, if possible one without a type yet. A mark of a list or of rows has many values."""
+        """Pick one value kind per parameter, preferring kinds without a type. Return ``None`` if no type is missing.
+
+        A parameter has several values in an IN list or a multi-row insert.
+        """
         kinds = [Kind.NULL] * self.marks
         is_missing = False
         for mark, kind in values:
@@ -135,7 +148,8 @@ class MarkTypes:
         return kinds if is_missing else None
 
     def _note(self, kinds: Sequence[Kind], types: Sequence[int]) -> None:
-        """``NULL`` gets the type of the mark's first value, so that it needs no prepared statement of its own."""
+        """Store the chosen types. ``NULL`` gets the type of the parameter's first value, so it needs no separate
+        prepared statement."""
         for mark, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
             first = mark * len(Kind)
             if max(self.chosen[first + 1 : first + len(Kind)]) == _NOT_CHOSEN:
@@ -145,7 +159,8 @@ class MarkTypes:
 
 
 class _Choice:
-    """The questions about one kind of value for each mark."""
+    """Finds the best parameter types for one combination of value kinds, by having the server describe the
+    statement."""
 
     def __init__(self, statement: MarkTypes, kinds: Sequence[Kind], is_in_transaction: bool) -> None:
         self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction
@@ -169,7 +184,7 @@ class _Choice:
         return types
 
     def _first_accepted(self) -> Asking[_Description | None]:
-        """As many of the first choices as the server accepts."""
+        """Find parameter types that the server accepts, keeping as many preferred types as possible."""
         first_choices = [_FIRST_CHOICES.get(kind, _INFERRED) for kind in self._kinds]
         accepted = yield from self._describe(first_choices)
         if accepted is not None or self._last_error not in _ERRORS_OF_TYPES:
@@ -188,12 +203,12 @@ class _Choice:
         yield (_INFERRED,) * len(kinds)
 
     def _better_types(self, best: _Description) -> Asking[dict[int, int]]:
-        """The types that the server would infer, where a value is the same in them."""
+        """Return the parameters that should use the server's inferred type, because it represents the same value."""
         marks = [mark for mark in range(len(self._kinds)) if best.given[mark] != _INFERRED and self._may_improve(mark)]
         inferred = yield from self._changed(best, dict.fromkeys(marks, _INFERRED))
         better = {mark: found for mark in marks if (found := self._better_type(mark, inferred.marks[mark]))}
-        # Bytes become a text only where the server would print them in hex, as it would print any type there. It takes
-        # no point for md5($1), which has a meaning for bytes.
+        # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
+        # point tests for that: md5($1), which is meaningful for bytes, rejects it.
         of_bytes = [mark for mark in better if self._kinds[mark] == Kind.BYTES]
         with_points = yield from self._changed(best, dict.fromkeys(of_bytes, _POINT))
         return {mark: better[mark] for mark in better if mark not in of_bytes or with_points.given[mark] == _POINT}
@@ -221,7 +236,7 @@ class _Choice:
     def _changed(
         self, start: _Description, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> Asking[_Description]:
-        """Give marks other types, as far as the server accepts them."""
+        """Apply as many parameter type changes as the server accepts, by bisection."""
         pairs = [(mark, new_type) for mark, new_type in changes.items() if new_type != start.given[mark]]
         if not pairs:
             return start

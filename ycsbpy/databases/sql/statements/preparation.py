@@ -1,4 +1,4 @@
-"""Makes the engine's statement for a user's text, with all that fits the statement to its values."""
+"""Builds a native ``SqlStatement`` from a scenario's SQL text, with its parameter typing and placeholder rewriting."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _COMPARED = (Place.COMPARED, Place.IN, Place.NOT_IN)
 
 
 def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
-    """For a dry run: raise for a call of ``db.sql`` that no server would get. Returns the statements of a script."""
+    """Validate a ``db.sql`` call without a server, for a dry run. For a script, return its statements."""
     if not values and (steps := split_script(text, syntax)) is not None:
         for step in steps:
             refuse_unsupported(step.text, syntax)
@@ -41,13 +41,13 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
 
 
 class Preparation:
-    """All statements that it makes are counted as one, in ``counts``."""
+    """Builds native statements that share one statistics entry, ``counts``."""
 
     def __init__(
         self, syntax: Syntax, counts: Statement, types: dict[str, MarkTypes] | None = None, *, only_stores: bool = False
     ) -> None:
-        """``types`` is a cache of PostgreSQL's parameter types to share. ``only_stores`` says that the statement does
-        nothing with its values but insert them."""
+        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. ``only_stores`` means that the
+        statement only inserts its parameters."""
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._only_stores = syntax, counts, only_stores
 

@@ -1,6 +1,6 @@
-"""Divides a script into its statements, as ``psql`` and ``mysql`` do. It reads what their tools for dumps write.
+"""Splits an SQL script into statements, as ``psql`` and ``mysql`` do. It accepts the output of their dump tools.
 
-A text is refused where the server could read it in another way, because a statement could then hide in it.
+Text that the server could parse differently is rejected, because it could conceal a statement.
 """
 
 from __future__ import annotations
@@ -25,7 +25,8 @@ _PSQL_COMMAND = r"(?P<command>\\[^\n]*)"
 _HARMLESS_COMMAND = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
 _DELIMITER_COMMAND = r"(?P<command>(?i:^[ \t]*delimiter[ \t]+(?P<delimiter>\S+)[^\n]*))"
 _VERSIONED_COMMENT = r"(?P<versioned>/\*![0-9]*|/\*M!(?!999999)[0-9]*|/\*T!(?:\[[\w,]*\])?)|(?P<closed>\*/(?!\*))"
-"""MySQL, MariaDB or TiDB runs what is inside. The version 999999 marks a line for MariaDB's client."""
+"""Matches the delimiters of executable comments in MySQL, MariaDB and TiDB. Version 999999 is excluded, because it
+marks a line for MariaDB's client."""
 _ROUTINE = re.compile(
     r"(create|alter) (or replace )?(definer (\S+ ){0,5}?)?(aggregate )?(procedure|function|trigger|event) "
 )
@@ -43,13 +44,13 @@ class Step(NamedTuple):
 
 
 class _Segment(NamedTuple):
-    """The text up to a delimiter. ``words`` are in lower case, each with a blank after it."""
+    """The part of a script up to a delimiter. ``words`` has its words in lower case, each followed by a space."""
 
     start: int
     end: int
     words: str
     may_go_on: bool
-    """Whether its delimiter is a semicolon, which also ends the statements inside of a routine."""
+    """Whether the statement may continue after this segment, because its semicolon may be inside a routine body."""
 
 
 def split_sql(text: str, dialect: str) -> list[str]:
@@ -72,7 +73,8 @@ def split_sql(text: str, dialect: str) -> list[str]:
 
 
 def split_script(text: str, syntax: Syntax) -> list[Step] | None:
-    """The statements of a script; ``None`` if the text is one plain statement. Raises ``UsageError``."""
+    """Split a script into statements, or return ``None`` if the text is a single plain statement. Raises
+    ``UsageError``."""
     commands: list[str] = []
     steps = _steps(text, list(_segments(text, syntax, commands)), syntax)
     is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
@@ -91,8 +93,10 @@ def _steps(text: str, segments: Sequence[_Segment], syntax: Syntax) -> list[Step
 
 
 def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> list[str]:
-    """The words, quoted texts and signs of a statement. A server ignores versioned comments that are not for it, which
-    is the reading without ``runs_comments``."""
+    """Split a statement into words, quoted strings and punctuation.
+
+    Without ``runs_comments``, versioned comments are skipped, as by a server that they do not apply to.
+    """
     tokens: list[str] = []
     end, is_ignored = 0, False
     for piece in _pieces(syntax, ";", has_commands=False).finditer(statement):
@@ -119,8 +123,10 @@ def _pieces(syntax: Syntax, delimiter: str, *, has_commands: bool = True) -> re.
 
 
 def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bool = False) -> Iterator[_Segment]:
-    """Adds the lines for the client program to ``commands``. With ``keeps_hints``, a segment can begin with an
-    optimizer hint, which is where pg_hint_plan expects one."""
+    """Yield the script's segments between delimiters, and append client commands such as DELIMITER to ``commands``.
+
+    With ``keeps_hints``, a segment can begin with an optimizer hint, which is where pg_hint_plan expects one.
+    """
     delimiter, place, depth = ";", 0, 0
     start: int | None = None
     words: list[str] = []
@@ -163,8 +169,11 @@ def _check_psql_command(text: str, line: int) -> None:
 
 
 def _last_of_statement(segments: Sequence[_Segment], first: int, *, is_mysql: bool) -> int:
-    """The body of a routine has statements of its own. In MySQL it reaches to the last ``END`` before the next routine,
-    which needs no grammar: ``begin`` and ``end`` are also names of columns."""
+    """Return the index of a statement's last segment. A routine body spans several segments.
+
+    In MySQL, the body extends to the last ``END`` before the next routine. Matching keywords would need a grammar,
+    because ``begin`` and ``end`` are also valid column names.
+    """
     words = segments[first].words
     if is_mysql:
         has_body = _ROUTINE.match(words) or _COMPOUND.match(words)

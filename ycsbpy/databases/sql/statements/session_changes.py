@@ -1,4 +1,4 @@
-"""Tells from the text of a user's statement what it does to its session, where the server's reply does not."""
+"""Detects from a statement's text the session and transaction changes that the server's response does not report."""
 
 from __future__ import annotations
 
@@ -23,21 +23,21 @@ _SETTING = re.compile(
     r"|select (pg_catalog \. )?set_config \((?!.*, true \))"
 )
 _MYSQL_SETTING = re.compile(r"set (@ @ )?local\b")
-"""On PostgreSQL, this lasts only for a transaction."""
+"""Matches ``SET LOCAL``, which lasts for the session on MySQL, but only for the transaction on PostgreSQL."""
 
 
 def restarts_transaction(text: str, syntax: Syntax) -> bool:
-    """Whether a statement commits the open transaction and begins another one. On MySQL, ``BEGIN`` does that."""
+    """Return whether a statement commits the open transaction and begins another, as ``BEGIN`` does on MySQL."""
     beginning = _beginning(text, syntax)
     return bool(_CHAINED_COMMIT.match(beginning) or (syntax.is_mysql and _BEGIN.match(beginning)))
 
 
 def changes_session(text: str, syntax: Syntax) -> bool:
-    """Whether a statement sets or creates something that only its own connection has."""
+    """Return whether a statement changes session state, such as a setting or a temporary table."""
     beginning = _beginning(text, syntax)
     return bool(_SETTING.match(beginning) or (syntax.is_mysql and _MYSQL_SETTING.match(beginning)))
 
 
 def _beginning(text: str, syntax: Syntax) -> str:
-    """The first words and signs, without comments, in lower case, and with a space between any two."""
+    """Return a statement's first tokens in lower case, separated by spaces and without comments."""
     return " ".join(piece[0] for piece in islice(split_pieces(text, syntax), _MOST_PIECES)).lower()

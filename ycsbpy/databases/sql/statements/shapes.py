@@ -1,9 +1,9 @@
-"""Writes a statement anew for the values that one mark cannot take. The values themselves never enter the text.
+"""Rewrites a statement for values that a single placeholder cannot carry. The values themselves never enter the text.
 
-- A list in ``IN ($1)`` gets a mark for each item.
-- MySQL has no type for an interval, so ``now() - $1`` gets ``INTERVAL $1 MICROSECOND``.
-- MySQL reads each time in the session's zone, so a ``datetime`` with a zone gets a conversion from UTC, unless it
-  meets a column without a zone.
+- A list in ``IN ($1)`` gets a placeholder for each item.
+- MySQL has no interval type, so ``now() - $1`` gets ``INTERVAL $1 MICROSECOND``.
+- MySQL reads each time in the session's zone, so an aware ``datetime`` gets a conversion from UTC, unless its column
+  has no time zone.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Mark, Syntax
 
     Shape = str | tuple[str, ...]
-    """The form of a value, or those of all values in a list."""
+    """The placeholder template for a value, or one template per item for a list."""
     MakeStatement = Callable[[str, SqlStatement | None, Sequence[int]], SqlStatement]
 
 __all__ = ["Shapes"]
 
 _PLAIN, _MOMENT, _INTERVAL = "{}", "CONVERT_TZ({}, '+00:00', @@session.time_zone)", "INTERVAL {} MICROSECOND"
-"""The forms in which a mark is written."""
+"""The placeholder templates for an ordinary value, an aware datetime and an interval."""
 _NOT = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
 _CONDITION = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
 _LONGEST_EXACT_LIST = 16
@@ -47,14 +47,14 @@ class _Use(Enum):
 class _Shaped(NamedTuple):
     statement: SqlStatement
     first_marks: dict[tuple[int, _Use], int]
-    """For each use of one of the caller's values, where its marks begin in the new statement."""
+    """The index of the first new placeholder, for each original parameter and way of using it."""
 
 
 class Shapes:
-    """The ways to write one statement.
+    """Builds and caches the variants of one statement for different list lengths and value types.
 
-    ``make(text, short, origins)`` returns the statement for a new text. If that has longer lists than the statement
-    ``short``, then ``origins`` names for each of its marks the one with the same type in ``short``.
+    ``make(text, short, origins)`` builds the statement for a new text. If the text has longer lists than the statement
+    ``short``, ``origins`` maps each placeholder to the one with the same type in ``short``.
     """
 
     def __init__(self, text: str, marks: Sequence[Mark], syntax: Syntax, make: MakeStatement) -> None:
@@ -66,7 +66,7 @@ class Shapes:
         self._known: dict[tuple[Shape, ...], _Shaped] = {}
         self._marks_in_utc: set[int] | None = None
         self.must_ask = False
-        """Whether the connection must run ``ask_about_columns``, and fit the values again, before it sends them."""
+        """Whether the connection must run ``ask_about_columns`` and call ``fit`` again before sending."""
 
     def ask_about_columns(self) -> Generator[Any, Any, None]:
         self._marks_in_utc = yield from find_marks_in_utc(self._text)
@@ -74,7 +74,8 @@ class Shapes:
         self.must_ask = False
 
     def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
-        """The statement and its values, or ``None`` if the statement stays as it is. Raises ``TypeError``."""
+        """Return the rewritten statement and parameters for these values, or ``None`` if no rewrite is needed. Raises
+        ``TypeError``."""
         if self._is_mysql and self._has_misplaced_list(values):
             raise TypeError(f"MySQL would get a value as JSON; {ADVICE_ON_LISTS}; for JSON, pass json.dumps(value)")
         lists = {
@@ -97,7 +98,8 @@ class Shapes:
         return shaped.statement, tuple(new_values)
 
     def _has_misplaced_list(self, values: Sequence[Any]) -> bool:
-        """Whether a condition compares with a list, or the only value is in a tuple, as DB-API wants it."""
+        """Return whether a list was probably passed by accident: in a comparison, or as a DB-API style tuple around the
+        only value."""
         if len(values) == 1 and isinstance(values[0], tuple) and len(values[0]) == 1 and not self._widths:
             return "json" not in self._text.lower()
         return any(isinstance(values[number], list | tuple) for number in self._in_conditions)
@@ -157,7 +159,7 @@ class Shapes:
         return "".join(pieces) + self._text[written:], first_marks
 
     def _rest_of_list(self, marks: Sequence[str], mark: Mark) -> str:
-        """What follows ``IN (``."""
+        """Build the SQL after ``IN (``: the placeholders and the closing parenthesis."""
         width = mark.width
         items = marks or ["NULL"] * width
         if width > 1:
@@ -165,7 +167,8 @@ class Shapes:
         return f"{', '.join(items)})" if marks else self._rest_of_empty_list(items[0], mark)
 
     def _rest_of_empty_list(self, nulls: str, mark: Mark) -> str:
-        """SQL has no empty list. This has its result, and lets the server see that it need not read the table."""
+        """Build the SQL after ``IN (`` for an empty list, which SQL does not allow. The equivalent condition lets the
+        server skip reading the table."""
         if mark.place is Place.NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
@@ -182,8 +185,8 @@ def _form_in_mysql(value: dt.datetime | dt.timedelta) -> str:
 
 
 def _use_at(mark: Mark, shape: Shape) -> tuple[_Use, Sequence[str]]:
-    """How a value is used at one of its marks, and the forms of the new marks. Outside of a sum, an interval is a
-    ``TIME``."""
+    """Return how a value is bound at one placeholder, and the templates that replace the placeholder. Outside date
+    arithmetic, an interval is sent as a ``TIME``."""
     if isinstance(shape, tuple) and mark.width:
         return _Use.ITEMS, [_MOMENT if form == _MOMENT else _PLAIN for form in shape]
     if shape == _INTERVAL and mark.place is Place.IN_SUM:
@@ -192,8 +195,8 @@ def _use_at(mark: Mark, shape: Shape) -> tuple[_Use, Sequence[str]]:
 
 
 def _items(items: Sequence[Any], width: int) -> Sequence[object]:
-    """The values of a list for ``IN``. A long list repeats its last item up to a round length, so that lists of any
-    lengths need few prepared statements."""
+    """Flatten an ``IN`` list into parameters. A long list is padded to a round length by repeating its last item, which
+    limits the number of prepared statements."""
     if len(items) > _LONGEST_EXACT_LIST:
         step = 1 << (len(items).bit_length() - 3)
         missing = -len(items) % step

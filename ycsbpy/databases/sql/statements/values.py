@@ -1,5 +1,5 @@
-"""Turns the rarer values of ``db.sql`` into what the engine sends. The engine itself takes ``None``, ``bool``, ``int``,
-``float``, ``Decimal``, ``str`` and ``bytes``."""
+"""Encodes less common ``db.sql`` parameter types for the native engine, which directly supports ``None``, ``bool``,
+``int``, ``float``, ``Decimal``, ``str`` and ``bytes``."""
 
 from __future__ import annotations
 
@@ -30,7 +30,8 @@ MICROSECOND = dt.timedelta(microseconds=1)
 
 
 class Kind(IntEnum):
-    """Values of one kind get the same type for a mark. ``ext/bindings/sql_request.pxi`` has the same numbers."""
+    """The category of a parameter value, which determines its SQL type. The numbers must match
+    ``ext/bindings/sql_request.pxi``."""
 
     NULL = 0
     BOOLEAN = 1
@@ -56,21 +57,22 @@ class Kind(IntEnum):
 
 
 class Written(NamedTuple):
-    """A value that is sent as a text."""
+    """A parameter value encoded as text, with its original kind."""
 
     kind: Kind
     text: str
 
 
 def postgres_value(value: object) -> object:
-    """Return a value that the engine takes, or a ``Written``. Raises ``TypeError``."""
+    """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``Written``. Raises ``TypeError``."""
     if isinstance(value, list | tuple):
         return Written(_kind_of_list(value), array_text(value))
     return _single_value(value, utc_suffix="+00")
 
 
 def mysql_value(value: object) -> object:
-    """Like ``postgres_value``. MySQL has no arrays but those of JSON."""
+    """Convert a MySQL parameter to a type that the engine supports, or to a ``Written``. Lists become JSON, because
+    MySQL has no arrays."""
     if isinstance(value, list | tuple):
         return Written(Kind.JSON, json_text(value))
     return _single_value(value, utc_suffix="")
@@ -84,7 +86,7 @@ def json_text(value: object) -> str:
 
 
 def array_text(items: Sequence[object], *, has_texts: bool = False) -> str:
-    """An array as PostgreSQL reads it. If it ``has_texts``, bytes stand for their characters."""
+    """Format a list as a PostgreSQL array literal. With ``has_texts``, bytes are decoded rather than written in hex."""
     return "{" + ",".join([_element_text(item, has_texts) for item in items]) + "}"
 
 
@@ -98,7 +100,7 @@ def _single_value(value: object, *, utc_suffix: str) -> object:
 
 
 def _base_value(value: object) -> object:
-    """The value of a subclass, such as an enum or a number of NumPy."""
+    """Convert an instance of a subclass, such as an enum or a NumPy number, to its built-in type."""
     if isinstance(value, str):
         return str.__str__(value)
     if isinstance(value, bytes | bytearray | memoryview):
@@ -114,7 +116,8 @@ def _base_value(value: object) -> object:
 
 
 def _interval_text(interval: dt.timedelta) -> str:
-    """In hours, so that a day has 24 of them on both servers, also when clocks are changed."""
+    """Format an interval as HH:MM:SS, so that a day has 24 hours on both servers, even across a daylight saving
+    change."""
     seconds, microseconds = divmod(abs(interval) // MICROSECOND, 1_000_000)
     sign = "-" if interval.days < 0 else ""
     fraction = f".{microseconds:06}" if microseconds else ""
@@ -144,7 +147,7 @@ def _element_text(item: object, has_texts: bool) -> str:
 
 
 def _part_of_json(part: object) -> object:
-    """What stands in JSON for a value that it does not have."""
+    """Convert a value that JSON does not support, as the ``default`` hook of ``json.dumps``."""
     if isinstance(part, dt.date | dt.time):
         return part.isoformat()
     plain = _single_value(part, utc_suffix="")
