@@ -1,1 +1,1 @@
-"""What only TiDB needs. TiDB speaks MySQL's protocol, so its driver is in the folder ``mysql``."""
+"""TiDB-specific code. TiDB uses MySQL's protocol, so its driver is in the ``mysql`` package."""

@@ -1,8 +1,8 @@
 """Cancels a statement on TiDB, where one address usually leads to several nodes.
 
-TiDB's ``KILL`` never says whether it has found the session. With ``enable-sem``, all nodes also have the same name. So
-a session is looked up by its number and its client's address, which no other session has together. It is killed only
-where it is seen, and has ended when its cluster no longer lists it. None of this needs a global right.
+TiDB's ``KILL`` never reports whether it found the session, and with ``enable-sem`` all nodes have the same host name.
+So a session is identified by its connection id and client address together. It is killed only where it is listed, and
+has ended when its cluster no longer lists it. No global privilege is needed.
 """
 # ruff: noqa: S608  the values are numbers
 
@@ -23,18 +23,20 @@ if TYPE_CHECKING:
 __all__ = ["WHO_AM_I_IN_CLUSTER", "TidbLeftover"]
 
 _NODES = "SELECT GROUP_CONCAT(LEFT(ddl_id, 8)) FROM information_schema.tidb_servers_info LIMIT 1"
-"""A node draws its id at its start."""
+"""The query for the ids of all TiDB nodes. Each node generates a random id at startup."""
 _MY_CLIENT = "SELECT host FROM information_schema.processlist WHERE id = CONNECTION_ID() LIMIT 1"
 WHO_AM_I_IN_CLUSTER = f"SELECT CONCAT_WS(x'0a', {SESSION}, ({_MY_CLIENT}), ({_NODES})) LIMIT 1"
-"""It needs PD. So the connections that cancel do without it: they must also work while PD does not answer."""
+"""The query for a session's cluster-wide identity. It needs PD, so cancelling connections do not use it: they must work
+while PD is down."""
 
 _OF_NODE, _OF_CLUSTER = "processlist", "cluster_processlist"
 _NODE_BITS = 21
-"""With ``enable-global-kill``, the bits of a session's number from here on name its node. Otherwise each node counts
-from 1, and ``KILL`` means the session with that number on the node that gets it."""
+"""The bit offset of the node id within a connection id, with ``enable-global-kill``. Without that setting, each node
+counts from 1, and ``KILL`` acts on the node that receives it."""
 _ANSWER_MS = 1500
 _NO_LIST = (1105, 3024, 9001)
-"""The errors of a list of sessions for which a node or PD has not answered in time. Another node may not need it."""
+"""The error codes for a process list query that timed out waiting for a node or PD. A retry on another node may
+succeed."""
 _HIDDEN_HOST = " localhost"
 
 
@@ -66,7 +68,7 @@ class TidbLeftover(MysqlLeftover):
 
 
 async def _kill(connection: SqlConnection, session: SessionName, table: str) -> bool:
-    """Kill the session, and return whether it has left that table of sessions."""
+    """Kill the session, and return whether it has disappeared from the process list ``table``."""
     await connection.command(f"KILL TIDB CONNECTION {session.number}")
     for seconds in LOOKS_S:
         await asyncio.sleep(seconds)
@@ -76,13 +78,16 @@ async def _kill(connection: SqlConnection, session: SessionName, table: str) -> 
 
 
 async def _clients_here(connection: SqlConnection, session: SessionName) -> list[str]:
-    """The client of the session that has the same number on this node, if there is one."""
+    """Return the client address of this node's session with the same connection id, if there is one."""
     sql = f"SELECT host FROM information_schema.{_OF_NODE} WHERE id = {session.number} LIMIT 1"
     return [host for (host,) in await query_texts(connection, sql)]
 
 
 async def _is_listed(connection: SqlConnection, session: SessionName, table: str) -> bool:
-    """A node that has just died would delay the answer by 40 s, unless another one has the session."""
+    """Return whether the process list ``table`` contains the session.
+
+    The query has a timeout, because a node that has just died delays it by 40 s unless another node has the session.
+    """
     is_ours = f"id = {session.number}"
     if table == _OF_CLUSTER:
         is_ours += f" AND host = x'{session.client.encode().hex()}'"
@@ -91,7 +96,7 @@ async def _is_listed(connection: SqlConnection, session: SessionName, table: str
 
 
 async def _have_all_answered(connection: SqlConnection) -> bool:
-    """Whether the last query has reached all nodes. TiDB leaves out the others with only a warning."""
+    """Return whether the last query reached all nodes. TiDB skips unreachable nodes with only a warning."""
     return not await query_texts(connection, "SHOW WARNINGS")
 
 

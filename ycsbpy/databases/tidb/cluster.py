@@ -1,4 +1,4 @@
-"""Looks into the cluster behind a TiDB, at the PD that the user has named. It only reads."""
+"""Observes the TiKV cluster behind TiDB, through the PD that the user has specified. It only reads."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partit
 
 
 async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
-    """Raise ``UsageError`` unless PD has the node that answers in its register, where each has a random id."""
+    """Raise ``UsageError`` unless the connected TiDB node's random ``server_id`` is registered in the given PD."""
     try:
         async with asyncio.timeout(_ANSWER_S):
             status = await driver.rows_after([], "SHOW STATUS LIKE 'server_id'")
@@ -54,7 +54,8 @@ async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
 
 
 class ClusterWatcher(Silent):
-    """Adds the stores, TiDB's nodes and the Regions of ``tables`` to what the watcher of the SQL side finds."""
+    """Extends the SQL watcher's results with metrics from TiKV stores and TiDB nodes, and the Region counts of
+    ``tables``."""
 
     def __init__(self, sql: Watcher, driver: MysqlDriver, tikv: TikvSettings, tables: Sequence[str]) -> None:
         self._sql, self._driver, self._tikv, self._tables = sql, driver, tikv, tables
@@ -79,7 +80,7 @@ class ClusterWatcher(Silent):
         table_ids = await self._table_ids() if reads else ()
         await self._sql.begin(reads=reads)
         if reads:
-            with suppress(ClusterError):  # the scraper says why PD does not answer
+            with suppress(ClusterError):  # the scraper reports why PD does not respond
                 addresses = [*(await asyncio.to_thread(registered_nodes, self._pd())).values()]
                 self._first = await asyncio.to_thread(read_nodes, addresses, self._pd())
             self._regions = RegionWatcher(self._pd(), table_ids)
@@ -120,7 +121,7 @@ class ClusterWatcher(Silent):
         return PdHttp(self._tikv.pd, tls=self._tikv.tls_files)
 
     async def _table_ids(self) -> list[int]:
-        """Those of our tables, or of their partitions; none if TiDB does not tell."""
+        """Return the ids of the workload's tables or their partitions; empty if the query fails."""
         names: dict[str, set[str]] = {}
         for table in self._tables:
             schema, _, name = table.lower().rpartition(".")

@@ -1,4 +1,4 @@
-"""What TiDB tells through SQL about a phase: its settings, our statements' times, and waits for locks."""
+"""Reads TiDB's settings, statement times and lock waits through SQL."""
 
 from __future__ import annotations
 
@@ -39,7 +39,8 @@ _NEARLY_ALL = 0.9
 _BEFORE_PHASE_S = 5.0
 _MOST_PLANS = 20
 _PAUSE_S, _LONGEST_PAUSE_S = 0.5, 2.0
-"""TiDB passes the question for locks on to all stores, which is dear. So the pauses grow while nobody waits."""
+"""The minimum and maximum interval for sampling lock waits. The query goes to all stores and is expensive, so the
+interval grows while there are no waits."""
 _LOCK_WAITS = "SELECT trx_id, current_holding_trx_id FROM information_schema.data_lock_waits"
 _TRANSACTIONS = "SELECT id, session_id FROM information_schema.cluster_tidb_trx ORDER BY id"
 
@@ -47,8 +48,11 @@ _TRANSACTIONS = "SELECT id, session_id FROM information_schema.cluster_tidb_trx 
 async def read_tidb(
     query: Query, strict_query: Query, address: str, table: str, connection: SampleConnection
 ) -> Reading:
-    """The sample has no identity, because all nodes behind an address serve the same records. ``strict_query`` raises
-    ``ClusterError`` if the server refuses a query."""
+    """Read TiDB's settings and uptime, and set up the collectors for a phase.
+
+    The sample has no server identity, because all nodes behind an address serve the same data. ``strict_query`` raises
+    ``ClusterError`` if the server rejects a query.
+    """
     status = await show_values(query, "GLOBAL STATUS", ["Uptime"])
     settings = chosen(_SETTINGS, await show_values(query, "VARIABLES", _SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
@@ -76,7 +80,7 @@ class _StatementTimers:
     async def begin(self) -> None:
         self._columns = {name for (name,) in await self._query(_COLUMNS)}
         self._began_s = monotonic()
-        self._first = await self._rows(10 * _BEFORE_PHASE_S)  # all half hours that the last reading may have
+        self._first = await self._rows(10 * _BEFORE_PHASE_S)  # covers every window of the final reading
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
         seconds = monotonic() - self._began_s + _BEFORE_PHASE_S
@@ -98,7 +102,8 @@ class _StatementTimers:
 
 
 def _missing_executions(phase: Summary, counters: Counters) -> str:
-    """A warning if the summary lacks many of our executions, as after an eviction or a restart; otherwise empty."""
+    """Return a warning if the statement summary lacks many of the workload's executions, as after an eviction or
+    restart; otherwise an empty string."""
     sent = phase.accounting.ok
     if phase.calls:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
@@ -111,8 +116,10 @@ def _missing_executions(phase: Summary, counters: Counters) -> str:
 
 
 def _lock_sampler(connection: SampleConnection) -> Sampler:
-    """The summary knows neither who holds a lock, nor statements that still wait. The stores tell both, but only to a
-    user with the privilege ``PROCESS``. Without it, the samples are empty."""
+    """Create a sampler for lock waits and their blockers, which the statement summary does not show.
+
+    The stores report them only to a user with the ``PROCESS`` privilege. Without it, the samples are empty.
+    """
     ours: set[int] = set()
     next_question_s = pause_s = 0.0
 

@@ -1,4 +1,5 @@
-"""The database of a command with MySQL's driver. Only the open driver knows whether its server is TiDB."""
+"""Adds TiDB's pre-splitting and cluster observation to jobs that use the MySQL driver. Whether the server is TiDB is
+known only after connecting."""
 
 from __future__ import annotations
 
@@ -24,7 +25,7 @@ __all__ = ["TidbDatabase"]
 
 class TidbDatabase(Database):
     _cluster: TikvSettings | None = None
-    """How to reach the cluster, once it is known to be that of this TiDB."""
+    """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
     _own_tables: Sequence[str] = ()
 
     def check_job(self, job: Job, warn: Say) -> None:
@@ -68,7 +69,8 @@ class TidbDatabase(Database):
 
 
 def _named_cluster(job: Job) -> TikvSettings | None:
-    """The PD of the command itself. One in a file may be meant for runs on another TiKV. Raises ``UsageError``."""
+    """Return the TiKV settings if the command itself specifies a PD. A PD from a properties file is ignored, because it
+    may be for another cluster. Raises ``UsageError``."""
     return TikvSettings.from_config(job.config) if job.config.rank("tikv.pd") >= Rank.OPTION else None
 
 

@@ -1,4 +1,4 @@
-"""Finds the schema changes that TiDB has run during a phase. A user sees the jobs on tables that the user may use."""
+"""Finds the DDL jobs that TiDB ran during a phase. Only jobs on tables that the user can access are visible."""
 
 from __future__ import annotations
 
@@ -22,10 +22,11 @@ __all__ = ["DdlJobs"]
 _JOBS = """SELECT job_id, job_type, state, LOWER(table_name), LOWER(db_name) = LOWER(DATABASE()),
 TIMESTAMPDIFF(MICROSECOND, create_time, NOW(6)), TIMESTAMPDIFF(MICROSECOND, end_time, NOW(6))
 FROM information_schema.ddl_jobs LIMIT 100"""
-"""Running jobs come first, and then the newest ones. With a condition, TiDB would read its whole history."""
+"""The query for DDL jobs: running jobs first, then the newest. A WHERE clause would make TiDB read its whole
+history."""
 _DDL = re.compile(r"(alter|create|drop|rename|truncate) ")
 _LEAST_SHARE = 0.1
-"""A job on another table matters only if it runs for this share of the phase."""
+"""The minimum fraction of the phase that a DDL job on an unrelated table must run to be reported."""
 
 
 class DdlJobs:
@@ -34,7 +35,8 @@ class DdlJobs:
         self._ended_before: set[int] = set()
 
     async def begin(self) -> None:
-        """Note the jobs that have already ended. Their times cannot tell that, because PD's clock may differ."""
+        """Record the DDL jobs that ended before the phase. Timestamps are unreliable for this, because PD's clock may
+        differ."""
         self._ended_before = {number for number, *_, ended_us in await self._query(_JOBS) if ended_us is not None}
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
@@ -46,7 +48,7 @@ class DdlJobs:
         for number, kind, state, table, is_our_database, began_us, ended_us in await self._query(_JOBS):
             if number in self._ended_before or table in changed_by_us:
                 continue
-            if state == "paused" or kind == "create table":  # the first call on keys creates their table
+            if state == "paused" or kind == "create table":  # the key-value API creates its table lazily
                 continue
             began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
             ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))

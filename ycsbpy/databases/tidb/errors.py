@@ -1,4 +1,4 @@
-"""What TiDB's own errors prove about a write."""
+"""The TiDB-specific errors that prove a write was not applied."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ __all__ = ["NAMES", "NOT_APPLIED", "failure_name"]
 
 NAMES = {8121: NOT_ALLOWED, 9007: "write_conflict"}
 NOT_APPLIED = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
-"""Write conflicts, size limits, a changed schema and missing rights. They prove a failure, also behind a proxy that
-hides the server's name."""
+"""The error codes for write conflicts, size limits, schema changes and missing privileges. They prove a failure even
+behind a proxy that hides the server's type."""
 _FAILURES = {
     8027: "schema_out_of_date",
     8113: "schema_changed",
@@ -19,14 +19,14 @@ _FAILURES = {
     9004: "resolve_lock_timeout",
     9005: "region_unavailable",
 }
-"""These prove a failure too: if TiDB does not know what became of a commit, it closes the connection instead. ProxySQL
-has some of the numbers for errors that prove nothing."""
+"""The error codes that prove a failure only if the server is TiDB, which closes the connection when a commit's outcome
+is unknown. ProxySQL uses some of these codes for ambiguous errors."""
 _LOST_TABLE = "Schema change caused error: [schema:1146]"
-"""How error 8113 begins if the table was dropped after the statement was prepared."""
+"""The message prefix of error 8113 if the table was dropped after the statement was prepared."""
 
 
 def failure_name(number: int, message: str) -> str:
-    """The name of an error that proves a failure only if the server is known to be TiDB; empty for other errors."""
+    """Return the name of an error that proves a failure on TiDB specifically, or an empty string for other errors."""
     if number not in _FAILURES:
         return ""
     return NO_TABLE if message.startswith(_LOST_TABLE) else _FAILURES[number]

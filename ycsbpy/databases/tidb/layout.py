@@ -1,5 +1,7 @@
-"""Whether a table of TiDB keeps its rows in the order of the primary key, and what ``tidb.cluster_index`` can do about
-it. As in go-ycsb, false only leaves the choice to the server, which has chosen a clustered key since TiDB 6.4."""
+"""Implements ``tidb.cluster_index``, which requests a clustered primary key.
+
+As in go-ycsb, false only leaves the choice to the server, whose default is clustered since TiDB 6.4.
+"""
 
 from __future__ import annotations
 
@@ -19,20 +21,21 @@ _OPTION = " /*T![clustered_index] CLUSTERED */"
 
 @dataclass(frozen=True, slots=True)
 class KeyChoice:
-    """The kind of primary key that the user wants, and the kind that the server gives."""
+    """Whether the user wants a clustered primary key, and the server's default."""
 
     wants_clustered: bool
     was_set: bool
     server_clusters: bool = False
-    """Whether a table is clustered if its definition does not say."""
+    """Whether the server creates clustered primary keys by default."""
 
     @property
     def option(self) -> str:
-        """The words after ``PRIMARY KEY``. Other servers take them for a comment."""
+        """The clause to append to ``PRIMARY KEY``. Servers other than TiDB treat it as a comment."""
         return _OPTION if self.wants_clustered else ""
 
     def applied_to(self, design: Design, definition: str) -> Design:
-        """Add to a table's design what only TiDB's tables have."""
+        """Return ``design`` extended by the key's clustering, and by whether ``tidb.cluster_index`` requires recreating
+        the table."""
         if _OPTION in definition:
             design = replace(design, usual_traits=(_CLUSTERED,))
         may_differ = NONCLUSTERED in design.traits if self.wants_clustered else not design.traits
@@ -41,7 +44,8 @@ class KeyChoice:
         return design
 
     def why_not_met(self, design: Design | None) -> str:
-        """The warning if a table lacks the key that the user has asked for. A new table has no ``design`` yet."""
+        """Return a warning if the primary key does not match ``tidb.cluster_index``. ``design`` is ``None`` for a new
+        table."""
         if not self.was_set:
             return ""
         if self.wants_clustered:

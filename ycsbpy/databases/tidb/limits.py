@@ -1,4 +1,4 @@
-"""How wide a table and how large a row TiDB takes."""
+"""TiDB's limits on column count and row size."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Limits(NamedTuple):
 
 
 def limits_of(variables: Mapping[str, str]) -> Limits:
-    """Read the limits from the server's variables. Those that ``enable-sem`` hides are taken to be the usual ones."""
+    """Read the limits from the server's variables, assuming the defaults for those that ``enable-sem`` hides."""
     settings = {}
     with suppress(ValueError, KeyError, TypeError):
         everything = json.loads(variables["tidb_config"])

@@ -1,4 +1,4 @@
-"""Finds the nodes of TiDB that PD knows, and reads at their status ports how long they wait for PD and each store."""
+"""Finds the TiDB nodes registered in PD, and reads their PD and store request times from their status ports."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _KINDS = {
     "Prewrite": "kv_prewrite",
     "Commit": "kv_commit",
 }
-"""The stores' names for TiDB's types of requests."""
+"""Maps TiDB's request type labels to TiKV's."""
 _NAMES = {
     "tidb_tikvclient_request_seconds_sum": "sum",
     "tidb_tikvclient_request_seconds_count": "count",
@@ -48,8 +48,10 @@ Figures = Mapping[str, float]
 
 
 class Growth(NamedTuple):
-    """What the nodes have counted in a phase. ``requests`` are named ``STORE.KIND.sum`` and ``STORE.KIND.count``, and
-    ``gap`` says which node is missing."""
+    """The metric deltas of all TiDB nodes over a phase.
+
+    ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``gap`` names the nodes without data.
+    """
 
     counters: Figures
     requests: Figures
@@ -57,7 +59,7 @@ class Growth(NamedTuple):
 
 
 def registered_nodes(pd: PdHttp) -> dict[str, str]:
-    """The status address of each node, by its ``server_id``. Raises ``ClusterError``."""
+    """Return each TiDB node's status address, keyed by ``server_id``. Raises ``ClusterError``."""
     nodes = {}
     for key, value in pd.stored(_REGISTER).items():
         with suppress(ValueError, KeyError, TypeError):
@@ -68,7 +70,7 @@ def registered_nodes(pd: PdHttp) -> dict[str, str]:
 
 
 def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, Figures]:
-    """The figures of each node; empty if it does not answer."""
+    """Fetch each TiDB node's metrics. They are empty for a node that does not respond."""
 
     def read(address: str) -> Figures:
         is_ours = host_of(address) not in ("localhost", "0.0.0.0") or host_of(pd.address) == "localhost"  # noqa: S104
@@ -79,7 +81,7 @@ def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, Figures]:
 
 
 def figures_of(metrics: str) -> Figures:
-    """The few figures that are needed from a node's ``/metrics``, without the requests for TiDB's own jobs."""
+    """Parse the required metrics from a node's ``/metrics`` page, excluding TiDB's internal requests."""
     figures: Counter[str] = Counter()
     for metric, listed, number in _LINE.findall(f"\n{metrics}"):
         name, labels = _NAMES[metric], dict(_LABEL.findall(listed))
@@ -95,7 +97,7 @@ def figures_of(metrics: str) -> Figures:
 
 
 def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Growth:
-    """The growth between two readings of all nodes."""
+    """Compute the metric deltas between two readings of all nodes."""
     counters: dict[str, float] = {}
     sums: Counter[str] = Counter()
     missing = []
@@ -117,7 +119,7 @@ def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Grow
 
 
 def with_requests(store: Store, requests: Figures) -> Store:
-    """A store with TiDB's timers for it."""
+    """Return the store with TiDB's request times for it added to its metrics."""
     prefix = f"{store.id}."
     own = {f"tidb.{name.removeprefix(prefix)}": round(n, 6) for name, n in requests.items() if name.startswith(prefix)}
     return replace(store, figures={**store.figures, **own})

@@ -1,8 +1,7 @@
-"""Splits YCSB's table in TiDB into Regions and lets PD distribute them, at the same keys as on TiKV.
+"""Splits the YCSB table in TiDB into Regions, at the same keys as on TiKV, and lets PD scatter them.
 
-A table with a NONCLUSTERED primary key has two parts: the index is in the order of the keys, and the rows are in the
-order of a hidden number. Each part gets the wanted number of Regions, and so does each table in a scenario's trait
-``key_ranges``.
+A table with a NONCLUSTERED primary key has two key ranges: the index, ordered by key, and the rows, ordered by a hidden
+row id. Each gets the requested number of Regions, as does each table in a scenario's ``key_ranges`` trait.
 """
 
 from __future__ import annotations
@@ -40,16 +39,16 @@ _STORES = (
     "WHERE store_state_name = 'Up' AND COALESCE(CAST(label AS CHAR), '') NOT LIKE '%tiflash%'"
 )
 _ANSWER_S = 15.0
-"""How long TiDB may take for an answer, beyond the time in which it waits for PD."""
+"""The query timeout, in addition to the time that TiDB waits for PD to scatter Regions."""
 _ROW_IDS = 2**63
-"""``SHARD_ROW_ID_BITS`` spreads the hidden numbers over this range."""
+"""The range over which ``SHARD_ROW_ID_BITS`` spreads the hidden row ids."""
 _ROW_BYTES = 300
 """A rough size of a scenario's row, for ``--pre-split auto``."""
 
 
 class _Region(NamedTuple):
     store: int
-    """That of its leader."""
+    """The id of the store that has the Region's leader."""
     is_moving: bool
 
 
@@ -72,8 +71,8 @@ def check_server_splits(driver: MysqlDriver) -> None:
 
 
 async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
-    """Split the table of a load, and return one line about the result, also if it is incomplete: a load works with any
-    Regions."""
+    """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
+    the load works regardless."""
     if tables := life_of(job.workload).key_ranges():
         return await _split_scenario(job, driver, tables)
     layout = await driver.catalog().look_at(job.workload.table)
@@ -145,7 +144,7 @@ def _spreads_rows(layout: Layout) -> bool:
 
 
 def _splits(layout: Layout, keys: Sequence[bytes], records: int) -> list[str]:
-    """The words after the table's name, for each ``SPLIT TABLE``."""
+    """Return the clause after the table name for each required ``SPLIT TABLE`` statement."""
     if not keys:
         return []
     by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)
@@ -156,7 +155,7 @@ def _splits(layout: Layout, keys: Sequence[bytes], records: int) -> list[str]:
 
 
 def _result(regions: Sequence[_Region], planned: int, what: str = "the table") -> str:
-    """Say what TiDB shows after the split."""
+    """Describe the Regions that exist after the split, in one line."""
     made = counted(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
     if moving := sum(region.is_moving for region in regions):
         return f"split {what} into {made}; PD is still distributing {moving:,} of them"

@@ -1,4 +1,5 @@
-"""Follows on which stores the Regions of our tables are. PD counts them for a range of keys, however many there are."""
+"""Tracks how the workload's Regions are distributed over stores. PD counts them by key range, so they need not be
+listed."""
 
 from __future__ import annotations
 
@@ -28,12 +29,12 @@ _MOST_POINTS = 240
 
 
 def _first_key(table_id: int) -> str:
-    """Where the keys of a table begin, as a part of a URL."""
+    """Return the URL-encoded start key of a table."""
     return quote(memcomparable(b"t" + (table_id + 2**63).to_bytes(8, "big")), safe="")
 
 
 def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
-    """The counts now, at a time since 1970. Raises ``ClusterError``."""
+    """Fetch the tables' replica and leader counts per store, with the current Unix time. Raises ``ClusterError``."""
     replicas, leaders = Counter[int](), Counter[int]()
     for table_id in table_ids:
         answer = pd.get(f"/stats/region?start_key={_first_key(table_id)}&end_key={_first_key(table_id + 1)}")
@@ -46,7 +47,7 @@ def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
 
 
 class RegionWatcher:
-    """A thread that asks PD from now until ``end``, and keeps the counts whenever they have changed."""
+    """Polls PD for Region counts in a background thread until ``end``, and records each change."""
 
     def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
         self._counts: Thinned[RegionCounts] = Thinned(_MOST_POINTS)
@@ -58,18 +59,18 @@ class RegionWatcher:
         self._ended.set()
 
     def end(self) -> None:
-        """Ask a last time."""
+        """Poll one last time, and stop the thread."""
         self.close()
         self._thread.join(_LAST_WAIT_S)
 
     def counts(self, origin_s: float) -> tuple[RegionCounts, ...]:
-        """``origin_s`` is when the phase began."""
+        """Return the recorded Region counts, with times relative to the phase start ``origin_s``."""
         return tuple(replace(each, second=round(max(0.0, each.second - origin_s), 1)) for each in [*self._counts])
 
     def _follow(self, pd: PdHttp, table_ids: Collection[int]) -> None:
         is_last = False
         while table_ids:
-            with suppress(ClusterError):  # the events tell when PD does not answer
+            with suppress(ClusterError):  # PD outages are reported as events
                 now = count_regions(pd, table_ids)
                 if not self._counts or replace(self._counts[-1], second=now.second) != now:
                     self._counts.add(now)

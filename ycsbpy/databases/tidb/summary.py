@@ -1,8 +1,9 @@
-"""Turns TiDB's statement summary into counters of what our statements waited for. Any user may read it.
+"""Converts TiDB's statement summary into wait time counters for the workload's statements. Reading it needs no
+privilege.
 
-The summary has a row for each node, half hour, statement and plan. Most columns are means, so they are multiplied by
-the executions. TiDB divides the times of a commit by the commits instead, which it does not show. For statements that
-only sometimes write, these times are too large, so no row gets more time than its latency.
+The summary has a row per node, half-hour window, statement and plan. Most columns are means, so they are multiplied by
+the execution count. But TiDB averages commit times over the commit count, which it does not show. This overestimates
+statements that only sometimes write, so each row's times are capped at its latency.
 """
 
 from __future__ import annotations
@@ -56,10 +57,12 @@ _RECENT = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
-"""Without the upper bound, a persistent summary returns only one hour."""
+"""The FROM and WHERE clauses for recent summary windows. Without the upper bound, a persistent summary returns only one
+hour."""
 _CUT_BY_TIDB = re.compile(r"\(len:\d+\)$")
 _PLANS_OF_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
-"""Each length of an ``IN`` list and each value of a ``LIMIT`` has a plan of its own. These numbers are estimates."""
+"""The estimated number of cached plans per statement, by text pattern. Each ``IN`` list length and ``LIMIT`` value has
+its own plan."""
 
 _MANY_ROWS = 200
 _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
@@ -72,7 +75,7 @@ _LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class Row(NamedTuple):
-    """The executions of one statement with one plan. ``sums`` has the names of ``_SUMS``, ``_MEANS`` and
+    """The summary statistics of one statement and plan. ``sums`` has the keys of ``_SUMS``, ``_MEANS`` and
     ``_OF_PLAN_CACHE``."""
 
     digest: str
@@ -94,7 +97,8 @@ class Row(NamedTuple):
 
 
 def query(seconds: float, columns: Collection[str]) -> str:
-    """Asks for the half hours that reach into the last seconds. ``columns`` are those that this version has."""
+    """Build the query for the summary windows that overlap the last ``seconds``. ``columns`` lists the columns that
+    this TiDB version has."""
     wanted = (*_SUMS.values(), *_MEANS.values(), *_OF_PLAN_CACHE.values(), _REASON)
     cells = ("NULL" if name in _NOT_IN_OLD_VERSIONS and name not in columns else name for name in wanted)
     return (
@@ -109,7 +113,7 @@ def plans_query(seconds: float, digests: str) -> str:
 
 
 def rows_of(answer: Iterable[Sequence[Any]]) -> dict[str, Row]:
-    """The answer to ``query``, by a key that is new if TiDB has evicted a statement, or has restarted."""
+    """Parse the summary query's result into rows. A row's key changes if TiDB evicts the statement or restarts."""
     rows: dict[str, Row] = {}
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in answer:
         sums = dict(zip((*_SUMS, *_MEANS, *_OF_PLAN_CACHE), (float(cell or 0) for cell in cells), strict=True))
@@ -120,18 +124,18 @@ def rows_of(answer: Iterable[Sequence[Any]]) -> dict[str, Row]:
 
 
 def grown(first: Mapping[str, Row], last: Mapping[str, Row]) -> list[Row]:
-    """The executions between two readings."""
+    """Return the per-row deltas between two readings, omitting rows without new executions."""
     rows = (row._replace(sums=row.sums - first[key].sums) if key in first else row for key, row in last.items())
     return [row for row in rows if row.sums["executions"]]
 
 
 def reads_many(row: Row) -> bool:
-    """Whether the plan of a statement is worth a look."""
+    """Return whether a statement reads enough rows per execution to check its plan for a full scan."""
     return row.sums["read_rows"] >= _MANY_ROWS * row.sums["executions"]
 
 
 def scanned_table(plan: str, tables: str) -> str:
-    """The table that a plan scans in full; empty if there is none. A plan may name it by an alias."""
+    """Return the table that a plan scans in full, or an empty string. A plan may name the table by an alias."""
     names = [name.partition(".")[2] for name in tables.split(",")]
     if (found := _FULL_SCAN.search(plan)) is None:
         return ""
@@ -141,8 +145,10 @@ def scanned_table(plan: str, tables: str) -> str:
 def counters_of(
     rows: Sequence[Row], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
 ) -> dict[str, float]:
-    """The counters for the scenario's ``statements``; without any, for the driver's statements on ``table``. ``plans``
-    are by the digests of the statement and the plan."""
+    """Compute counters for the scenario's ``statements``, or, if there are none, for the YCSB statements on ``table``.
+
+    ``plans`` is keyed by statement digest and plan digest.
+    """
     counters: defaultdict[str, float] = defaultdict(float)
     for row in rows:
         if row.is_on_records:
@@ -166,13 +172,14 @@ def counters_of(
 
 
 def why_uncacheable(rows: Sequence[Row], statements: Collection[str], table: str) -> dict[str, str]:
-    """TiDB's reasons not to cache the plans of our statements. A reason may quote a value, which is left out."""
+    """Return TiDB's reason for each workload statement whose plan it cannot cache. Quoted values are redacted."""
     ours = [(subject, row) for subject, row in _with_subjects(rows, statements, table) if row.sums["uncacheable"]]
     return {subject: printable(re.sub(r"^'.*'", "a value", row.why_uncacheable)) for subject, row in ours}
 
 
 def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str) -> list[tuple[str, Row]]:
-    """Our rows, each with the words by which the diagnosis finds its calls. No words of other programs are kept."""
+    """Select the workload's summary rows, each with the normalised text that identifies it in the diagnosis. Other
+    applications' SQL is dropped."""
     known = set(map(words_of, statements))
     cut = {words_of(text) for text in statements if text.endswith(CUT)}
     rows, ours = [row for row in rows if row.is_in_our_database], []
@@ -190,8 +197,11 @@ def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str)
 
 
 def _our_words(text: str, known: Collection[str], cut: Collection[str]) -> str:
-    """The words by which a text in the summary matches one of our statements. Either text may be truncated, even
-    within a word. The texts then match by their beginning, if exactly one of our statements has that beginning."""
+    """Return the normalised workload statement that a summary text matches, or else the normalised text itself.
+
+    Either text may be truncated, even within a word. They then match by prefix, if exactly one workload statement has
+    that prefix.
+    """
     words = words_of(_CUT_BY_TIDB.sub("", text))
     fitting = {ours for ours in cut if " " in ours and words.startswith(ours.rpartition(" ")[0])}
     if _CUT_BY_TIDB.search(text):
@@ -225,7 +235,8 @@ def _add_counts(counters: defaultdict[str, float], subject: str, row: Row, scann
 
 
 def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
-    """Divide the latency of a row. ``commit_ns`` is the mean time of our commits, if there were enough."""
+    """Break a summary row's latency down by activity. ``commit_ns`` is the workload's mean commit time, if there were
+    enough commits."""
     sums = row.sums
     met_locks = "txnLock" in row.backoffs
     repeated = sums["conflicts"] / (sums["conflicts"] + sums["executions"])
@@ -243,7 +254,8 @@ def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
     for activity, ns in claims:
         times[activity] += min(ns, sums["ns"] - sum(times.values()))
     left_ns = sums["ns"] - sum(times.values())
-    # A wait for a lock is counted only if its holder has committed. But a free lock costs less than a commit does.
+    # TiDB counts a lock wait only if the blocker has committed. Infer the other waits: an uncontended lock costs less
+    # than a commit.
     takes_locks = not sums["writing_ns"] and (row.verb in _WRITING or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
