@@ -62,7 +62,7 @@ async def take_connection(connections: Connections[C], seconds: float) -> C:
 class Calls:
     """Runs one driver's calls with a timeout, on one event loop.
 
-    The callback ``refusal`` classifies a library exception. If the connection is still usable, as after an error
+    The constructor's callback classifies a library exception. If the connection is still usable, as after an error
     response, it returns the result for a write: ``FAILED``, or ``UNKNOWN`` if the server itself is unsure. Otherwise it
     returns ``None``.
 

@@ -80,7 +80,7 @@ class Place(Enum):
 
 
 class Mark(NamedTuple):
-    """One occurrence of a placeholder in an SQL text. ``value`` is the parameter index: 0 for ``$1``."""
+    """One occurrence of a placeholder in an SQL text. Parameters are indexed from 0, so ``$1`` has the index 0."""
 
     value: int
     start: int
