@@ -209,7 +209,8 @@ def busy_machine(server: ServerFigures) -> Finding | None:
     has_its_rate = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
     if has_its_rate or not server.counters.servers or has_outage(run.summary):
         return None
-    needs_cores_ns = run.time_in(*IN_CLIENT, "running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
+    # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
+    needs_cores_ns = run.time_in(*IN_CLIENT, "running", "queues", "other_waits", *UNDIVIDED, *tidb_rules.BEHIND).ns
     if not server.is_machine_full or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_busy:.0%} busy"
