@@ -19,7 +19,7 @@ from ycsbpy.jobs.conclusion import with_advice
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.tables.description import completed, description_of
+from ycsbpy.tables.description import completed, manifest_properties
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -42,7 +42,7 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
 
     monkeypatch.setattr(existing_table, "connected", connected)
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
-        existing_table.described("tikv", make_config({"recordcount": "100"}))
+        existing_table.fetch_table_config("tikv", make_config({"recordcount": "100"}))
     monkeypatch.setattr("ycsbpy.databases.tikv.database.TikvDatabase.found", lambda *_, **__: nullcontext())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         ycsbpy.run("workloada", driver=Failing())
@@ -60,7 +60,7 @@ def test_only_without_a_cluster_there_is_no_table(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(existing_table, "connected", connected)
     config = make_config({"recordcount": "100"})
     with nullcontext() if isinstance(error, NoClusterError) else pytest.raises(ClusterError, match="no PD responds"):
-        assert existing_table.described("tikv", config) == config
+        assert existing_table.fetch_table_config("tikv", config) == config
 
 
 def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -68,7 +68,7 @@ def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytes
         raise ClusterError("no PD responds")
 
     monkeypatch.setattr(existing_table, "connected", connected)
-    [warning] = existing_table.described("tikv", make_config({"recordcount": "100"}), on_workers=True).warnings
+    [warning] = existing_table.fetch_table_config("tikv", make_config({"recordcount": "100"}), on_workers=True).warnings
     assert "(no PD responds), so set recordcount as for the load" in warning
 
 
@@ -81,7 +81,7 @@ def test_a_description_by_a_later_version_is_not_passed_over_in_silence() -> Non
 
 
 def test_a_file_that_uses_a_part_of_the_table(tmp_path: Path) -> None:
-    stored = {**description_of(make_config({"recordcount": "1000000"})), "allrecords": 1_000_000}
+    stored = {**manifest_properties(make_config({"recordcount": "1000000"})), "allrecords": 1_000_000}
     own = tmp_path / "own"
     own.write_text("recordcount=1000\n")
     config = completed(load_config([str(own)]), json.dumps(stored))

@@ -20,7 +20,7 @@ from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import Options, Plan
 from ycsbpy.scenario.config import configured
-from ycsbpy.tables.description import Description, completed, description_of
+from ycsbpy.tables.description import Manifest, completed, manifest_properties
 from ycsbpy.tables.load_parts import Part
 
 if TYPE_CHECKING:
@@ -272,7 +272,10 @@ def test_a_dry_run_keeps_numbers_and_keys(scenario):
 
 
 def test_a_description_has_amounts_but_no_secrets(scenario):
-    assert description_of(configured(["s.py"])).keys() - description_of(load_config()).keys() == {"size", "tokens"}
+    assert manifest_properties(configured(["s.py"])).keys() - manifest_properties(load_config()).keys() == {
+        "size",
+        "tokens",
+    }
 
 
 @pytest.mark.parametrize(
@@ -284,7 +287,7 @@ def test_a_description_has_amounts_but_no_secrets(scenario):
 )
 def test_what_releases_stored_with_more_masks_still_matches(scenario, files, given, stored, progress):
     config = configured(files, [given, "recordcount=2"])
-    text = json.dumps(json.loads(Description.of(config, seed=1).text()) | stored)
+    text = json.dumps(json.loads(Manifest.of(config, seed=1).text()) | stored)
     assert completed(config, text) == config
     assert Part.of(config).name(config) == progress
 

@@ -17,7 +17,7 @@ from ycsbpy.config.input_files import MIB, numbered_lines
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
-from ycsbpy.jobs.existing_table import described
+from ycsbpy.jobs.existing_table import fetch_table_config
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -47,7 +47,7 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")  # for unsupported characters
-    config = described(arguments.database, arguments.config())
+    config = fetch_table_config(arguments.database, arguments.config())
     for warning in config.warnings:
         _notify(f"warning: {warning}")
     terminal = not commands and sys.stdin.isatty()

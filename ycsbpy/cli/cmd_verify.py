@@ -219,9 +219,9 @@ def economy(arguments: BenchArguments) -> None:
     """
     from ycsbpy.commands.verify_economy import count_money
     from ycsbpy.jobs.event_loop import run_blocking
-    from ycsbpy.jobs.existing_table import described
+    from ycsbpy.jobs.existing_table import fetch_table_config
 
-    config = described(arguments.database, arguments.config())
+    config = fetch_table_config(arguments.database, arguments.config())
     with stopped_by_sigterm():
         line = run_blocking(count_money(arguments.database, config, echo.say))
     echo.show(f"economy: {line}")

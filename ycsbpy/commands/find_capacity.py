@@ -20,7 +20,7 @@ from ycsbpy.diagnosis.conclusion import diagnose_again
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.bench import perform_async
-from ycsbpy.jobs.described_job import described_job
+from ycsbpy.jobs.described_job import build_run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.diagnosis import counters_of
@@ -96,7 +96,7 @@ def capacity_job(
 ) -> Job:
     """Build a capacity search job. Properties that the user did not set are read from the table's manifest."""
     make = partial(search_job, database, minutes=minutes, driver=driver, workload=workload)
-    return described_job(make, database, config, driver) if workload is None else make(config)
+    return build_run_job(make, database, config, driver) if workload is None else make(config)
 
 
 def search_job(

@@ -11,7 +11,7 @@ from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.jobs.existing_table import described, undeleted
+from ycsbpy.jobs.existing_table import fetch_table_config, undeleted
 from ycsbpy.jobs.job import Job, Say
 from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
 from ycsbpy.measure.problems import Kind
@@ -82,7 +82,7 @@ def verify_data(
     """
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")
-    config = described(database, config, driver=driver, on_workers=on_workers)
+    config = fetch_table_config(database, config, driver=driver, on_workers=on_workers)
     if config.text("workload") not in (*CORE_NAMES, CLOSED_ECONOMY) and not logs:
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:

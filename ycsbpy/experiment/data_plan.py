@@ -23,7 +23,7 @@ from ycsbpy.report.measured import differing
 from ycsbpy.report.variants import name_of
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.model_identity import CHECKSUM
-from ycsbpy.tables.description import Description
+from ycsbpy.tables.description import Manifest
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -243,6 +243,6 @@ def _location(case: Case) -> list[object]:
     return [*map(case.config.value, (*_TIKV_LOCATION, "table")), *case.table_settings]
 
 
-def _records(config: Config) -> tuple[Description, object, object]:
+def _records(config: Config) -> tuple[Manifest, object, object]:
     """Return all settings that determine which records a load writes."""
-    return Description.of(config), config.value("presplit"), config.everything().get(CHECKSUM)
+    return Manifest.of(config), config.value("presplit"), config.everything().get(CHECKSUM)

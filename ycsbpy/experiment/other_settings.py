@@ -15,7 +15,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
 from ycsbpy.scenario.config import settings_as_today
 from ycsbpy.scenario.model_identity import CHECKSUM
-from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.tables.description import Manifest, is_explicit
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -81,8 +81,8 @@ def _may_be_filled_in(name: str, document: Document, case: Case) -> bool:
         return document.everything.get(name, "").startswith("sweep_")
     if name == "tikv.pd":
         return not case.config.items(name)
-    described = Description.of(case.config)
-    return name in {*described.properties, *described.of_load} and not is_explicit(case.config, name)
+    manifest = Manifest.of(case.config)
+    return name in {*manifest.properties, *manifest.of_load} and not is_explicit(case.config, name)
 
 
 def _change(name: str, before: str, now: str) -> str:

@@ -34,7 +34,7 @@ from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
 from ycsbpy.scenario.workers_property import WORKERS, workers_of
-from ycsbpy.tables.description import description_of
+from ycsbpy.tables.description import manifest_properties
 from ycsbpy.tables.which_life import life_of
 from ycsbpy.wording import counted, seconds
 
@@ -417,8 +417,8 @@ def _undescribed(config: Config) -> tuple[object, ...]:
     """Return the secret parameters that a scenario's load uses, which the table's manifest omits."""
     if not isinstance(config, ScenarioConfig):
         return ()
-    described = description_of(config)
-    return tuple(config.value(name) for name in config.table_properties() if name not in described)
+    manifest = manifest_properties(config)
+    return tuple(config.value(name) for name in config.table_properties() if name not in manifest)
 
 
 def _checked(database: str, config: Config, options: Options) -> Job:

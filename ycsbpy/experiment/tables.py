@@ -13,7 +13,7 @@ from ycsbpy.experiment.data_plan import USERS_TABLES, DataPlan, for_load, writab
 from ycsbpy.experiment.users_data import check_names_are_free, has_table
 from ycsbpy.jobs.bench import verdict
 from ycsbpy.jobs.described_job import LoadComplete, resumed_job
-from ycsbpy.jobs.existing_table import is_empty, stored_description
+from ycsbpy.jobs.existing_table import fetch_manifest, is_empty
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
@@ -60,7 +60,7 @@ class Tables:
         for key in sorted(self._state.tables.keys() - self.users.keys()):
             for case in self.users.values():
                 own = self._at(config_of(case), self._state.tables[key])
-                if case.has_tables and await asyncio.to_thread(stored_description, case.database, own) is not None:
+                if case.has_tables and await asyncio.to_thread(fetch_manifest, case.database, own) is not None:
                     await self._drop(case, own)
             del self._state.tables[key]
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.existing_table import ask, described, is_empty, stored_description
+from ycsbpy.jobs.existing_table import ask, fetch_manifest, fetch_table_config, is_empty
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.created_note import CreatedNote
-from ycsbpy.tables.description import CREATED, Description, is_explicit
+from ycsbpy.tables.description import CREATED, Manifest, is_explicit
 from ycsbpy.tables.which_life import life_of
 
 if TYPE_CHECKING:
@@ -38,15 +38,15 @@ def find_users_data(case: Case, config: Config, state: SweepState) -> UsersData:
     """Look up the user's existing tables on a variant's server. Raises ``YcsbpyError``."""
     database = case.database
     if case.has_external_tables:
-        return UsersData(_changes(config, described(database, config)), fits=True, has_fixed_names=True)
-    stored, properties = stored_description(database, config), None
+        return UsersData(_changes(config, fetch_table_config(database, config)), fits=True, has_fixed_names=True)
+    stored, properties = fetch_manifest(database, config), None
     if stored is not None and stored.applies_to(config):
         completed, fits = _complete_by_manifest(stored, config)
         properties, fits = _changes(config, completed), fits and not is_empty(database, completed)
     else:
         fits = stored is None and _needs_no_manifest(case, config, state) and not is_empty(database, config)
         if fits and case.table_names:
-            properties = _changes(config, described(database, config))
+            properties = _changes(config, fetch_table_config(database, config))
     return UsersData(properties, fits, bool(case.table_names) or _has_loaded_unnamed(case, config))
 
 
@@ -63,11 +63,11 @@ def check_names_are_free(case: Case, config: Config) -> None:
         )
 
 
-def _complete_by_manifest(stored: Description, config: Config) -> tuple[Config, bool]:
+def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
     """Fill in unset properties from a manifest. Return the configuration, and whether the table matches it."""
     given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
     config = stored.taken(config, {**stored.properties, **stored.of_load, **given}, "")
-    wanted = Description.of(config)
+    wanted = Manifest.of(config)
     unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
     has_records = known == {**stored.properties, **stored.subset_for(config)}

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
-from ycsbpy.jobs.existing_table import is_described
+from ycsbpy.jobs.existing_table import uses_metadata
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.jobs.journal import Journal
 from ycsbpy.jobs.running_job import not_written
@@ -108,7 +108,7 @@ def with_advice(job: Job, document: Document) -> Document:
     if job.command != "load" or is_complete or is_gone or not job.follows_properties:
         return document
     is_lost = has_problem(document.problems, Kind.TABLE_LOST)
-    if is_lost or not is_described(job.database, job.config, job.driver):
+    if is_lost or not uses_metadata(job.database, job.config, job.driver):
         return document
     advice = _ADVICE_FOR_SCENARIO if life_of(job.workload).needs_proof else _ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
-from ycsbpy.jobs.existing_table import ask, is_described, reads_properties
+from ycsbpy.jobs.existing_table import ask, reads_properties, uses_metadata
 from ycsbpy.jobs.job import Completion, Job
 from ycsbpy.tables.as_loaded import as_loaded, as_planned
 from ycsbpy.tables.description import may_be_cured
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["LoadComplete", "described_job", "job_for", "resumed_job"]
+__all__ = ["LoadComplete", "build_run_job", "job_for", "resumed_job"]
 
 _STAND_INS_OF_RUNS = {"recordcount": "1000"}
 _STAND_INS_OF_LOADS = {**_STAND_INS_OF_RUNS, "seed": "0"}
@@ -48,10 +48,10 @@ def job_for(
 ) -> Job:
     """Build a load or run job. A run takes the properties that the user did not set from the table's manifest."""
     make = partial(Job.of, command, database, driver=driver, workload=workload)
-    return described_job(make, database, config, driver) if command == "run" and workload is None else make(config)
+    return build_run_job(make, database, config, driver) if command == "run" and workload is None else make(config)
 
 
-def described_job(make: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
+def build_run_job(make: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
     """Build a run job with ``make``. Properties that the user did not set are read from the table's manifest."""
     if not reads_properties(database, config, driver):
         return make(config)
@@ -64,7 +64,7 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
     Building or running the job raises ``LoadComplete`` if nothing is left to load, and ``UsageError`` if there is no
     checkpoint or the configuration contradicts the original load.
     """
-    if not is_described(database, config, driver):
+    if not uses_metadata(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
             config.for_command("load")  # may raise a more specific error
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
@@ -81,7 +81,7 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
 
 
 async def _config_for_rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    if table.description is None:
+    if table.manifest is None:
         config = as_planned(table, config)
     if (rest := await rest_of_load(driver, table, config)) is None:
         raise LoadComplete

@@ -21,25 +21,27 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.job import Say
-    from ycsbpy.tables.description import Description
+    from ycsbpy.tables.description import Manifest
     from ycsbpy.tables.table import Table
 
 __all__ = [
     "ask",
-    "described",
-    "is_described",
+    "fetch_manifest",
+    "fetch_table_config",
     "is_empty",
     "reads_properties",
-    "stored_description",
     "undeleted",
     "unread",
+    "uses_metadata",
 ]
 
 Answer = TypeVar("Answer")
 Other = TypeVar("Other")
 
 
-def described(database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False) -> Config:
+def fetch_table_config(
+    database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False
+) -> Config:
     """Return the configuration with unset properties filled in from the table's manifest, if there is one.
 
     Raises ``PropertyError`` if a user's value contradicts the manifest, and ``ClusterError`` or ``DriverError`` if the
@@ -64,23 +66,23 @@ def unread(config: Config, error: Exception) -> Config:
 def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | None = None) -> Undeleted:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
-    ``config`` must come from ``described``, whose errors also apply here. Raises ``RunError`` if no record is left.
+    ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is left.
     """
     everything = Undeleted([config])
-    if not is_described(database, config, driver):
+    if not uses_metadata(database, config, driver):
         return everything
     return ask(
         database, config, driver, lambda opened, table: undeleted_records(opened, table, config, say), everything
     )
 
 
-def stored_description(database: str, config: Config) -> Description | None:
-    """Fetch the table's manifest, or return ``None`` if it has none. Raises the errors of ``described``."""
+def fetch_manifest(database: str, config: Config) -> Manifest | None:
+    """Fetch the table's manifest, or return ``None`` if it has none. Raises the errors of ``fetch_table_config``."""
 
-    async def read(_: Driver | SyncDriver, table: Table) -> Description | None:
-        return table.description
+    async def read(_: Driver | SyncDriver, table: Table) -> Manifest | None:
+        return table.manifest
 
-    return ask(database, config, None, read, None) if is_described(database, config, None) else None
+    return ask(database, config, None, read, None) if uses_metadata(database, config, None) else None
 
 
 def is_empty(database: str, config: Config) -> bool:
@@ -88,7 +90,7 @@ def is_empty(database: str, config: Config) -> bool:
     return ask(database, config, None, lambda _, table: table.is_empty(), otherwise=True)
 
 
-def is_described(database: str, config: Config, driver: DriverBase | None) -> bool:
+def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether table metadata is in use: the driver supports it, and ``--ignore-manifest`` is not set."""
     if config.boolean("ignoremanifest"):
         return False
@@ -100,7 +102,7 @@ def is_described(database: str, config: Config, driver: DriverBase | None) -> bo
 def reads_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run reads properties from the database: from the manifest, or from a scenario's table sizes."""
     can_find_size = isinstance(config, LoadConfig) and config.can_find_size
-    return is_described(database, config.without("ignoremanifest") if can_find_size else config, driver)
+    return uses_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 
 def ask(

@@ -20,7 +20,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import own_calls_of
 from ycsbpy.runner.phases import try_clients
 from ycsbpy.tables.deleted_records import deletes
-from ycsbpy.tables.description import Description
+from ycsbpy.tables.description import Manifest
 from ycsbpy.tables.extent import on_remaining
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.tables.load_parts import Part
@@ -180,7 +180,7 @@ async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver,
         wanted = Part.of(job.config)
         records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
         await check_records(job, running.report, driver, table, records)
-        if table is not None and table.description is None:
+        if table is not None and table.manifest is None:
             running.begins_empty = await lacks_all_records(job, driver, records)
     return workload
 
@@ -212,9 +212,9 @@ def user_of(job: Job) -> User:
     """Describe a writing job for its heartbeat, so that other commands can detect conflicts."""
     records = {}
     if job.follows_properties:
-        described = Description.of(job.config)
-        records = {**described.shape, "workload": described.workload}
-        if job.command == "run" and not described.is_scenario:  # the built-in workloads can run on each other's records
+        manifest = Manifest.of(job.config)
+        records = {**manifest.shape, "workload": manifest.workload}
+        if job.command == "run" and not manifest.is_scenario:  # the built-in workloads can run on each other's records
             del records["workload"]
         if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}

@@ -8,7 +8,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.created_note import CreatedNote
-from ycsbpy.tables.description import CREATED, DELETES, DESCRIPTION, Description, completed, is_explicit
+from ycsbpy.tables.description import CREATED, DELETES, MANIFEST_ENTRY, Manifest, completed, is_explicit
 from ycsbpy.tables.extent import end_of_records
 from ycsbpy.tables.insert_position import exist
 from ycsbpy.tables.inserted_records import end_of_inserts
@@ -32,15 +32,15 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
     Raises ``PropertyError`` if a user's value contradicts the manifest. If go-ycsb drops and reloads a table, a stale
     manifest remains. It is ignored if sample reads find the user's keys, but not the manifest's keys.
     """
-    if table.description is None:
+    if table.manifest is None:
         config = await life_of(config).complete_without_manifest(table, config)
     try:
         return await _complete_by_table(driver, table, config)
     except PropertyError:
-        if (stored := table.description) is None or stored.is_scenario or not capabilities_of(driver).has_server:
+        if (stored := table.manifest) is None or stored.is_scenario or not capabilities_of(driver).has_server:
             raise
         first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
-        wanted = await exist(driver, _workload_for_keys(Description.of(config), table.name), first)
+        wanted = await exist(driver, _workload_for_keys(Manifest.of(config), table.name), first)
         if not all(wanted) or all(await exist(driver, _workload_for_keys(stored, table.name), first)):
             raise
     config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
@@ -61,7 +61,7 @@ def as_planned(table: Table, config: Config) -> Config:
 
 async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Apply the manifest to the configuration. An explicit ``recordcount`` may include records added after the load."""
-    text, stored = table.notes.get(DESCRIPTION, ""), table.description
+    text, stored = table.notes.get(MANIFEST_ENTRY, ""), table.manifest
     if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
         return completed(config, text)
     has_count = is_explicit(config, "recordcount")
@@ -77,7 +77,7 @@ async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: 
     return config
 
 
-def _workload_for_keys(stored: Description, table: str) -> Workload:
+def _workload_for_keys(stored: Manifest, table: str) -> Workload:
     """Return a workload that generates the keys described by the manifest, regardless of the command's settings."""
     names = (
         "profile",

@@ -16,7 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import CreatedNote
-from ycsbpy.tables.description import CREATED, DROPPING, Description
+from ycsbpy.tables.description import CREATED, DROPPING, Manifest
 from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.users import Presence, User, using
 from ycsbpy.tables.which_life import life_of
@@ -89,7 +89,7 @@ class Deletion:
 
     def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
         self._life = life_of(config)
-        keyprefix, stored = config.text("keyprefix"), table.description
+        keyprefix, stored = config.text("keyprefix"), table.manifest
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.keeps_notes, table.notes, stored = False, {}, None  # the metadata belongs to the table a
@@ -101,7 +101,7 @@ class Deletion:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_own_tables)
-        named = Description.of(config)
+        named = Manifest.of(config)
         self._records = OwnRecords(named, stored)
         self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario

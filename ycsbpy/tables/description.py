@@ -28,19 +28,19 @@ if TYPE_CHECKING:
 __all__ = [
     "CREATED",
     "DELETES",
-    "DESCRIPTION",
     "DROPPING",
     "EMPTIED",
     "INSERTS",
-    "Description",
+    "MANIFEST_ENTRY",
+    "Manifest",
     "as_in_releases",
     "completed",
-    "description_of",
     "is_explicit",
+    "manifest_properties",
     "may_be_cured",
 ]
 
-DESCRIPTION, DROPPING, DELETES = "", "drop", "deletes"
+MANIFEST_ENTRY, DROPPING, DELETES = "", "drop", "deletes"
 """The names of the metadata entries for the manifest, the drop marker, and the deleted ranges."""
 CREATED = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
@@ -74,7 +74,7 @@ _KEY_LENGTHS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution
 _BUILT_IN = ("", "core", CLOSED_ECONOMY)
 
 
-def description_of(config: Config) -> dict[str, str]:
+def manifest_properties(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)), _usual_values(config)
@@ -86,9 +86,9 @@ def _usual_values(config: Config) -> dict[str, str]:
     return {**_KEY_LENGTHS, **(config.added_table_properties() if isinstance(config, ConfigWithWorkload) else {})}
 
 
-def as_in_releases(description: Mapping[str, str]) -> dict[str, str]:
+def as_in_releases(manifest: Mapping[str, str]) -> dict[str, str]:
     """Return manifest properties as earlier releases stored them. They masked more secrets, such as ``tokens=500``."""
-    shown = {name: masked_broadly(name, text) for name, text in description.items()}
+    shown = {name: masked_broadly(name, text) for name, text in manifest.items()}
     return {name: text for name, text in shown.items() if name in _PROPERTIES or MASK not in text}
 
 
@@ -117,7 +117,7 @@ def _trace(config: Config, name: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Description:
+class Manifest:
     """The record count and record format that a load stores in the database.
 
     ``all_records`` includes records left by earlier, larger loads. ``of_load`` holds the properties that a resumed load
@@ -139,12 +139,12 @@ class Description:
     """The names of the properties that only a scenario's schema uses. ``None`` in manifests of version 0.4.0."""
 
     @classmethod
-    def of(cls, config: Config, seed: int | None = None) -> Description:
+    def of(cls, config: Config, seed: int | None = None) -> Manifest:
         """Build the manifest for a load with this configuration."""
         everything, workload = config.everything(), config.text("workload")
         of_load = {name: everything[name] for name in _OF_LOAD}
         workload = "core" if workload in CORE_NAMES else workload
-        properties = description_of(config)
+        properties = manifest_properties(config)
         secrets = _secret_traces(config)
         given = tuple(name for name in properties | secrets if is_explicit(config, name))
         return cls(
@@ -159,7 +159,7 @@ class Description:
         )
 
     @classmethod
-    def parse(cls, text: str, table: str) -> Description | None:
+    def parse(cls, text: str, table: str) -> Manifest | None:
         """Parse a manifest, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
@@ -211,7 +211,7 @@ class Description:
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
         """Raise ``PropertyError`` if a load that adds records uses different schema parameters from the manifest."""
         usual = {name: text for name, text in _usual_values(config).items() if name in _schema_parameters(config)}
-        wanted, loaded = usual | description_of(config), {**usual, **self.properties}
+        wanted, loaded = usual | manifest_properties(config), {**usual, **self.properties}
         for name in (*(self.of_schema or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
                 _raise_contradiction(
@@ -220,14 +220,14 @@ class Description:
 
     def applies_to(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
-        workload = Description.of(config).workload
+        workload = Manifest.of(config).workload
         return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
 
     def changed_parameters(self, config: Config) -> str:
         """Describe the load parameters that the scenario has gained or lost since the load; empty if there are none."""
         then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
         implied = {*self.unknown_parameters(config), *_usual_values(config)}
-        gained = (now - then - implied) & as_in_releases(description_of(config)).keys()
+        gained = (now - then - implied) & as_in_releases(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
@@ -305,19 +305,19 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
     table's current number of ``records``.
     """
     table = printable(config.text("table"))
-    description = Description.parse(text, table)
-    if description is None and text.startswith('{"'):  # null stores have a row for every key
+    manifest = Manifest.parse(text, table)
+    if manifest is None and text.startswith('{"'):  # null stores have a row for every key
         reason = f"this version cannot read the manifest of the table {table}"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
-    if description is None or not description.applies_to(config):
+    if manifest is None or not manifest.applies_to(config):
         return config
-    values = {**description.properties, **description.subset_for(config)}
-    advice = _advice_to_insist(description, config)
-    for warning in _parameter_warnings(description, config, table):
+    values = {**manifest.properties, **manifest.subset_for(config)}
+    advice = _advice_to_insist(manifest, config)
+    for warning in _parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
     if is_explicit(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
-        if wanted > (records := max(records, description.all_records)):
+        if wanted > (records := max(records, manifest.all_records)):
             config = _with_misses(config, records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
@@ -326,12 +326,12 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
         for name in ("fieldlength", "fieldlengthdistribution"):
             if is_explicit(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
-    return description.taken(config, values, advice)
+    return manifest.taken(config, values, advice)
 
 
-def _advice_to_insist(description: Description, config: Config) -> str:
+def _advice_to_insist(manifest: Manifest, config: Config) -> str:
     """Return advice on how to override the manifest while keeping the load's other properties."""
-    loaded, wanted = {**_usual_values(config), **description.properties}, config.everything()
+    loaded, wanted = {**_usual_values(config), **manifest.properties}, config.everything()
     names = (name for name in (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)) if not is_explicit(config, name))
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
     advice = "--ignore-manifest keeps your value"
@@ -340,18 +340,18 @@ def _advice_to_insist(description: Description, config: Config) -> str:
     return advice
 
 
-def _parameter_warnings(description: Description, config: Config, table: str) -> Iterator[str]:
+def _parameter_warnings(manifest: Manifest, config: Config, table: str) -> Iterator[str]:
     """Yield a warning for each scenario parameter that may differ from its value during the load."""
-    if changes := description.changed_parameters(config):
+    if changes := manifest.changed_parameters(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
-    for name in description.unknown_parameters(config):
+    for name in manifest.unknown_parameters(config):
         if is_explicit(config, name):
             unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
             yield f"{unknown}; load it again if it had another value"
-    for name in description.other_secrets(config):
+    for name in manifest.other_secrets(config):
         yield f"the table {table} was loaded with another value of {name}, which is not stored"
-    for name in description.changed_defaults(config):
-        used = f"{name}={printable(description.properties[name])} is used, not the default {config.everything()[name]}"
+    for name in manifest.changed_defaults(config):
+        used = f"{name}={printable(manifest.properties[name])} is used, not the default {config.everything()[name]}"
         yield f"{used}, because the table {table} was loaded with it"
 
 

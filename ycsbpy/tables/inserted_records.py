@@ -157,7 +157,7 @@ async def read_gaps(driver: Driver | SyncDriver, table: Table | None, workload: 
     begin_with_gaps(workload, Gaps(), 0)
     if table is None or not (notes := _notes_of(table)):
         return
-    loaded = 0 if table.description is None else table.description.all_records  # a load has filled the gaps below
+    loaded = 0 if table.manifest is None else table.manifest.all_records  # a load has filled the gaps below
     acknowledged_end = await end_of_inserts(driver, table, workload, loaded or records_of(workload).stop)
     end = MAX_COUNT
     if rests := [note.rest.record for note in notes if note.rest is not None and note.rest.numbering.shards > 1]:

@@ -99,8 +99,8 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
 
     Renamed and removed steps are tolerated.
     """
-    assert table.description is not None
-    as_loaded = config.with_value("recordcount", table.description.properties["recordcount"], "")
+    assert table.manifest is not None
+    as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
     now = _counts(cast("LoadConfig", as_loaded))
     end = max(part.recordcount for part in parts)
     noted = _noted_steps(table)

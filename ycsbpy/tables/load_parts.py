@@ -8,7 +8,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.settings import RunSettings
-from ycsbpy.tables.description import Description, as_in_releases
+from ycsbpy.tables.description import Manifest, as_in_releases
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -66,9 +66,9 @@ class Part(NamedTuple):
 
         The record format comes from ``loaded_with``, or else from ``config``.
         """
-        records = as_in_releases(loaded_with or Description.of(config).of_records)
-        description = {**records, "recordcount": str(self.recordcount)}
-        text = json.dumps([[self.end, self.shard, self.shards, self.batch], description])
+        records = as_in_releases(loaded_with or Manifest.of(config).of_records)
+        manifest = {**records, "recordcount": str(self.recordcount)}
+        text = json.dumps([[self.end, self.shard, self.shards, self.batch], manifest])
         return PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
 
 

@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.description import DELETES, DESCRIPTION, DROPPING, Description, as_in_releases
+from ycsbpy.tables.description import DELETES, DROPPING, MANIFEST_ENTRY, Manifest, as_in_releases
 from ycsbpy.tables.disturbances import Disturbances
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
 from ycsbpy.tables.outage import retry_after_outage
@@ -129,7 +129,7 @@ class ProgressKeeper(Silent):
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Store the manifest and the first checkpoint, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.part
-        old, new, parts = table.description, Description.of(config, seed), stored_parts(table, config)
+        old, new, parts = table.manifest, Manifest.of(config, seed), stored_parts(table, config)
         if set_by_resume(config, "insertstart"):
             self.earlier = range(_first_written([each for each in parts.values() if each], part.first), part.first)
         if self.earlier and old is not None and old.of_schema is None:  # the values of its schema are not known
@@ -149,7 +149,7 @@ class ProgressKeeper(Silent):
             new = replace(new, is_shared=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
         await table.delete(*outdated)
-        if reason := await self._write_despite_outage(DESCRIPTION, new.text(), say):
+        if reason := await self._write_despite_outage(MANIFEST_ENTRY, new.text(), say):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._first_of_note(parts)
         if not self.earlier:
@@ -175,14 +175,14 @@ class ProgressKeeper(Silent):
     def _more_of_note(self) -> dict[str, Any]:
         return {}
 
-    async def _is_shared(self, old: Description | None, new: Description) -> bool:
+    async def _is_shared(self, old: Manifest | None, new: Manifest) -> bool:
         """Return whether the table has keys that this scenario is not known to have written."""
         if old is not None and old.workload == new.workload:
             return old.is_shared
         if self._table.was_empty or await self._table.is_empty():
             return False
         await self._table.refresh()  # another shard may have stored the manifest and started loading
-        now = self._table.description
+        now = self._table.manifest
         return now is None or now.workload != new.workload or now.is_shared
 
     def progress(self, progress: Progress) -> None:

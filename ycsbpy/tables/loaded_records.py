@@ -53,7 +53,7 @@ async def check_records(
         async with asyncio.timeout(_WITHIN_S):
             if table is not None:
                 await _check_state(job, report, driver, table, records)
-                if is_cache(job.config) and table.keeps_notes and table.description is None:
+                if is_cache(job.config) and table.keeps_notes and table.manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
                         make_problem(

@@ -52,7 +52,7 @@ async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Sum
     if table.is_lost or not isinstance(workload, CoreWorkload) or deletes(workload) or may_miss(job, 1, 1):
         return False
     has_signs = summary.accounting.not_found or any(one.error in _WITHOUT_TABLE for one in summary.errors)
-    return bool(has_signs and summary.accounting.ok and table.description) and await table.is_empty()
+    return bool(has_signs and summary.accounting.ok and table.manifest) and await table.is_empty()
 
 
 def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ycsbpy.ops import Row
-    from ycsbpy.tables.description import Description
+    from ycsbpy.tables.description import Manifest
 
 __all__ = ["OwnRecords"]
 
@@ -18,7 +18,7 @@ _LEAST_HASH = 10**12
 class OwnRecords:
     """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
 
-    def __init__(self, named: Description, stored: Description | None) -> None:
+    def __init__(self, named: Manifest, stored: Manifest | None) -> None:
         loads = (stored or named, named)
         key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
         self._numbered_key = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))

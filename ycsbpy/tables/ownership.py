@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import GUARD, Purpose, Rights, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.created_note import CreatedNote, Stage
-from ycsbpy.tables.description import CREATED, DESCRIPTION, Description
+from ycsbpy.tables.description import CREATED, MANIFEST_ENTRY, Manifest
 from ycsbpy.tables.kept_note import KeptNote, Reason
 from ycsbpy.tables.released_notes import implied_note, narrowed
 
@@ -41,7 +41,7 @@ class Ownership:
     stored: CreatedNote | None
     disowned: Kept
     """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
-    is_described: bool
+    has_manifest: bool
     """Whether a manifest exists, which means that a load got past creating the schema."""
     present: Mapping[str, str]
     """Maps each of the scenario's tables that currently exists to its identity."""
@@ -116,17 +116,17 @@ class Inventory:
 
     async def ownership(self) -> Ownership:
         notes, table = await self.notes(), self.table
-        description = Description.parse(notes.get(DESCRIPTION, ""), table)
-        if description is not None and not description.is_scenario:
+        manifest = Manifest.parse(notes.get(MANIFEST_ENTRY, ""), table)
+        if manifest is not None and not manifest.is_scenario:
             raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
         stored = self._unstored or CreatedNote.parse(notes.get(CREATED, ""), table)
-        return await self._ownership_by(stored, notes[DESCRIPTION] if description else "")
+        return await self._ownership_by(stored, notes[MANIFEST_ENTRY] if manifest else "")
 
-    async def _ownership_by(self, stored: CreatedNote | None, description: str) -> Ownership:
+    async def _ownership_by(self, stored: CreatedNote | None, manifest: str) -> Ownership:
         note = stored or CreatedNote()
         disowned: Kept = {}
-        if stored is None and description:
-            note = implied_note(description, self.scenario)
+        if stored is None and manifest:
+            note = implied_note(manifest, self.scenario)
         elif note.checksums is None:
             note, disowned = await narrowed(note, self.own, self.scenario)
         present = await self.own.identities(list(dict.fromkeys([*self.names, *note.planned_tables])))
@@ -137,7 +137,7 @@ class Inventory:
         noted = {**{name: identity for name, identity in present.items() if identity in unnamed}, **note.tables}
         missing = [name for name in self.names if name not in present and noted.get(name) != ""]
         ours = await self.own.proven(noted, present)
-        return Ownership(note, stored, disowned, bool(description), present, ours, missing)
+        return Ownership(note, stored, disowned, bool(manifest), present, ours, missing)
 
     async def checked_objects(self, state: Ownership) -> tuple[CreatedNote, Kept]:
         """Verify the recorded objects against the database. Return those still owned, and those that a drop must

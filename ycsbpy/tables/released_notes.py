@@ -27,12 +27,12 @@ __all__ = ["implied_note", "narrowed", "unlisted_objects"]
 _WITHOUT_LISTS = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
-def implied_note(description: str, scenario: Scenario) -> CreatedNote:
+def implied_note(manifest: str, scenario: Scenario) -> CreatedNote:
     """Infer the list of created objects for a load that stored only a manifest.
 
     Before 0.6.0, that was true of every load without ``tables=``.
     """
-    stored = json.loads(description)
+    stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_WITHOUT_LISTS)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
         return CreatedNote(stage=Stage.READY, lacks_objects=True, sent=None)

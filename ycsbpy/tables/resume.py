@@ -13,7 +13,7 @@ from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.tables.description import Description, is_explicit
+from ycsbpy.tables.description import Manifest, is_explicit
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import missing_share
 from ycsbpy.tables.load_parts import Part, first_missing
@@ -42,18 +42,18 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     A missing table is loaded from the start. Raises ``UsageError`` if resuming could corrupt records.
     """
     await check_not_dropped(table)
-    config, description = config.without("dropdata"), table.description
-    if description is None:
+    config, manifest = config.without("dropdata"), table.manifest
+    if manifest is None:
         if not await table.is_empty():
             raise _refusal(config, f"has records, but no manifest of their load; {_ADVICE_TO_LOAD_ANEW}")
         return config
-    config = _with_description(config, description)
+    config = _with_manifest(config, manifest)
     stored = stored_parts(table, config)
     parts = [part for part in stored.values() if part is not None]
     await life_of(config).check_resume(table, config)
     same = [part for part in parts if part.recordcount == config._end_of_load()]  # noqa: SLF001  ours
     if not same:  # machines that share a load may each have their own recordcount
-        description.taken(config, {"recordcount": description.properties["recordcount"]}, _ADVICE_TO_KEEP)
+        manifest.taken(config, {"recordcount": manifest.properties["recordcount"]}, _ADVICE_TO_KEEP)
         if None in stored.values():
             raise _refusal(
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
@@ -76,29 +76,29 @@ def _config_for_rest(table: Table, config: Config, own: Part, start: int, rest: 
     first = rest.start if rest.start == start else _turn_of(own, rest.start)
     continued = _with_records(config, first, own.end)
     if rest.repeats and not config.boolean("force"):
-        if table.description is not None and table.description.seed not in (None, config.value("seed")):
-            raise _refusal(config, f"was loaded with the seed {table.description.seed}; {_ADVICE_TO_KEEP}")
+        if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
+            raise _refusal(config, f"was loaded with the seed {table.manifest.seed}; {_ADVICE_TO_KEEP}")
         continued = continued.with_value("insertcount", str(own.end - first), REPEATS)
     return continued.with_warning(_BEGINS_AGAIN) if own.first == first < start else continued
 
 
-def _with_description(config: Config, description: Description) -> Config:
+def _with_manifest(config: Config, manifest: Manifest) -> Config:
     """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
-    if not description.applies_to(config) or description.workload not in ("", Description.of(config).workload):
-        workload = printable(description.workload or "core")
+    if not manifest.applies_to(config) or manifest.workload not in ("", Manifest.of(config).workload):
+        workload = printable(manifest.workload or "core")
         raise _refusal(config, f"was loaded by the workload {workload}; name that one")
-    if changes := description.changed_parameters(config):
+    if changes := manifest.changed_parameters(config):
         raise _refusal(config, f"was loaded {changes}; {_ADVICE_TO_LOAD_ANEW}")
-    if names := description.missing_secrets(config):
+    if names := manifest.missing_secrets(config):
         raise _refusal(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
-    if (names := description.other_secrets(config)) and not config.boolean("force"):
+    if (names := manifest.other_secrets(config)) and not config.boolean("force"):
         raise _refusal(config, f"was loaded with another value of {names[0]}; --force continues with this one")
-    values = {**description.properties, **description.of_load}
+    values = {**manifest.properties, **manifest.of_load}
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
-    if config.value("seed") is None and description.seed is not None:
-        config = config.with_value("seed", str(description.seed), RESUME)
-    return description.taken(config, values, _ADVICE_TO_KEEP)
+    if config.value("seed") is None and manifest.seed is not None:
+        config = config.with_value("seed", str(manifest.seed), RESUME)
+    return manifest.taken(config, values, _ADVICE_TO_KEEP)
 
 
 def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:

@@ -21,7 +21,7 @@ from ycsbpy.scenario.table_size import with_found_size
 from ycsbpy.scenario.traits import advice_on_tables, implied_by_parts, key_ranges
 from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.tables.created_note import CreatedNote
-from ycsbpy.tables.description import CREATED, DESCRIPTION, DROPPING
+from ycsbpy.tables.description import CREATED, DROPPING, MANIFEST_ENTRY
 from ycsbpy.tables.emptied_note import note_end_of_load, note_end_of_run, note_start_of_run
 from ycsbpy.tables.life import Life
 from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
@@ -146,10 +146,10 @@ class ScenarioLife(Life):
                 await check_create_tables(own, found, is_alone=_is_alone(job))
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
-        if adds_records and not job.drops and table.description is not None:
+        if adds_records and not job.drops and table.manifest is not None:
             earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), looks_at_tables=False)
             implied = implied_by_parts(job.config) if earlier.condition is Condition.COMPLETE else ()
-            table.description.check_same_schema(job.config, except_for=implied)
+            table.manifest.check_same_schema(job.config, except_for=implied)
 
     async def _state_for_load(self, table: Table, config: Config) -> TableState:
         """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
@@ -268,7 +268,7 @@ class ScenarioLife(Life):
                 if own is not None and self.tables and self._config.is_of_load and not table.is_lost:
                     await note_end_of_load(table, own.inventory)
                 await note_end_of_run(table)
-                if table.is_lost and DESCRIPTION in table.known:
+                if table.is_lost and MANIFEST_ENTRY in table.known:
                     await _note_loss(table)
                 if isinstance(self._workload, ScenarioLoad):
                     await self._workload.compact_log()
@@ -328,8 +328,8 @@ class ScenarioLife(Life):
     async def _has_written(self, table: Table) -> bool:
         """Return whether this scenario is known to have written the table. Without a load step, there is no
         manifest."""
-        if table.description is not None:
-            return table.description.applies_to(self._config)
+        if table.manifest is not None:
+            return table.manifest.applies_to(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
@@ -339,8 +339,8 @@ async def _note_loss(table: Table) -> None:
     Later commands treat a manifest without a checkpoint as a lost table (``state_of``).
     """
     await table.refresh()
-    if not table.notes.keys() & {DESCRIPTION, DROPPING} and not await table.is_empty():
-        await table.catalog.write_note(table.name, DESCRIPTION, table.known[DESCRIPTION])
+    if not table.notes.keys() & {MANIFEST_ENTRY, DROPPING} and not await table.is_empty():
+        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known[MANIFEST_ENTRY])
 
 
 def _own_tables(table: Table | None) -> ScenarioTables | None:

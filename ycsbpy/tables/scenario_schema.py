@@ -14,7 +14,7 @@ from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.source_texts import checksum_of, texts_of
 from ycsbpy.tables.created_note import Stage
-from ycsbpy.tables.description import description_of, is_explicit
+from ycsbpy.tables.description import is_explicit, manifest_properties
 from ycsbpy.tables.kept_note import Reason
 from ycsbpy.tables.ownership import guarded
 
@@ -79,7 +79,7 @@ async def create_tables(
     if _clears_first(inventory, state):
         note, kept = await tables.dropper.clear(state, say)
         config = inventory.workload.config
-        given = {name: text for name, text in description_of(config).items() if is_explicit(config, name)}
+        given = {name: text for name, text in manifest_properties(config).items() if is_explicit(config, name)}
         note = replace(note, planned_tables=inventory.names, planned_properties=given)
         await inventory.write(replace(note, stage=Stage.BEGUN))
     else:

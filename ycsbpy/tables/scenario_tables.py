@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.catalog import Catalog
-from ycsbpy.tables.description import DESCRIPTION
+from ycsbpy.tables.description import MANIFEST_ENTRY
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -56,7 +56,7 @@ class ScenarioKeys(ScenarioTables):
         """Return whether the scenario has no data. A load that created no key-value table has written elsewhere."""
         if await self.own.has_key_table(table):
             return await self._catalog.is_empty(table)
-        return self.inventory.keeps_notes and DESCRIPTION not in await self.notes(table)
+        return self.inventory.keeps_notes and MANIFEST_ENTRY not in await self.notes(table)
 
     async def analyze(self, table: str) -> None:
         if await self.own.has_key_table(table):

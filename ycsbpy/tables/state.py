@@ -72,7 +72,7 @@ async def state_of(
 
 
 def _state_by_progress(table: Table, config: Config, records: range | None) -> TableState:
-    stored = table.description
+    stored = table.manifest
     is_of_scenario = stored is not None and stored.is_scenario and stored.applies_to(config)
     loaded_with = stored.of_records if stored is not None and is_of_scenario else None  # parameters may have changed
     parts = [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
@@ -113,7 +113,7 @@ async def _loss_of_tables(
         are_new = not ownership.note.tables.keys() & ownership.missing
         fact = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
         return _lost(table, f"{fact} {table.catalog.inventory.names_text(ownership.missing)}")
-    if state.condition is Condition.NOT_LOADED and not ownership.is_described:
+    if state.condition is Condition.NOT_LOADED and not ownership.has_manifest:
         return TableState(
             Condition.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
         )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.errors import ClusterError
-from ycsbpy.tables.description import DESCRIPTION, Description
+from ycsbpy.tables.description import MANIFEST_ENTRY, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -75,9 +75,9 @@ class Table:
             raise ClusterError(reason) from None
 
     @property
-    def description(self) -> Description | None:
+    def manifest(self) -> Manifest | None:
         """The manifest of the last load, or ``None``. Raises ``NotSupportedError`` for a newer version."""
-        return Description.parse(self.notes.get(DESCRIPTION, ""), self.name)
+        return Manifest.parse(self.notes.get(MANIFEST_ENTRY, ""), self.name)
 
     def note(self, name: str, kind: Format) -> dict[str, Any] | None:
         """Parse a metadata entry as a JSON object, or return ``None``. Raises ``NotSupportedError`` if it is too

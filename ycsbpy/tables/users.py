@@ -163,7 +163,7 @@ class Presence:
         self._told_kinds: set[str] = set()
         self._is_listed = False
         """Whether the catalog has listed this heartbeat. Some TiKV drivers cannot list metadata entries."""
-        self._was_described = False
+        self._had_manifest = False
         self._acknowledged = 0.0
         self._unanswered: set[float] = set()
         """The timestamps of unacknowledged heartbeat writes, which the database may or may not have applied."""
@@ -188,7 +188,7 @@ class Presence:
             raise _refusal(table, other, user.contradicts(other))
         await table.delete(*_killed_users(table))
         self._user = replace(self._user, is_admitted=True)
-        self._is_listed, self._was_described = self.name in table.notes, self._is_described()
+        self._is_listed, self._had_manifest = self.name in table.notes, self._has_matching_manifest()
         self._seen, self._entered_s = users_of(table), time.monotonic()
         self._warn_of_collision()
 
@@ -230,7 +230,7 @@ class Presence:
                     await self._table.refresh()
         except (YcsbpyError, TimeoutError):
             return False
-        if self._table.is_cached and DROPPING not in self._table.notes and self._table.description is None:
+        if self._table.is_cached and DROPPING not in self._table.notes and self._table.manifest is None:
             await self._restore(expected)
         elif self._is_listed and not self._table.is_lost and not await self._load_goes_on():
             self._check_own_note()
@@ -242,9 +242,13 @@ class Presence:
         This applies only to loads that can check their records afterwards. ``--resume`` needs the restored entries.
         """
         table, load = self._table, self._table.load
-        if load is None or DROPPING in table.notes or (table.description is not None and not self._is_described()):
+        if (
+            load is None
+            or DROPPING in table.notes
+            or (table.manifest is not None and not self._has_matching_manifest())
+        ):
             return False
-        are_gone = self.name not in table.notes or table.description is None
+        are_gone = self.name not in table.notes or table.manifest is None
         if not (load.explain_missing_notes() if are_gone else self._is_outdated()):
             return False
         load.notes_went_back()
@@ -267,34 +271,34 @@ class Presence:
 
     def _check_own_note(self) -> None:
         """Stop the command or warn if the heartbeat or manifest is gone, or the heartbeat was rolled back."""
-        table, is_described = self._table, self._is_described()
+        table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.notes and (DROPPING in table.notes or not table.is_cached)
-        if is_gone or (self._was_described and not is_described):
+        if is_gone or (self._had_manifest and not has_manifest):
             self._stop_for_lost_table(self._why_gone())
         elif self._is_outdated():
             if self._user.command == "load":
                 self._stop_for_lost_table(_WRITES_LOST)
             else:
                 self._tell_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
-        self._was_described = is_described
+        self._had_manifest = has_manifest
 
     def _is_outdated(self) -> bool:
         """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
         own = users_of(self._table).get(self.name)
         return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unanswered
 
-    def _is_described(self) -> bool:
+    def _has_matching_manifest(self) -> bool:
         """Return whether the table has a manifest that matches this command's record format."""
-        stored = self._table.description
+        stored = self._table.manifest
         return stored is not None and not self._user.contradicts(User("load", stored.shape))
 
     def _why_gone(self) -> str:
         table = self._table
         if DROPPING in table.notes:
             return "a drop has taken it while this command was stalled"
-        if table.description is None:
+        if table.manifest is None:
             return f"its metadata is gone, so it was dropped, or the database has lost its data ({FOR_A_CACHE})"
-        if not self._is_described():
+        if not self._has_matching_manifest():
             return "it was loaded with other records while this command was stalled"
         return "this command's metadata is gone, so another command has taken the table, or the database has lost data"
 

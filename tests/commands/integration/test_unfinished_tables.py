@@ -7,7 +7,7 @@ import pytest
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
 from ycsbpy.jobs.existing_table import ask
-from ycsbpy.tables.description import description_of
+from ycsbpy.tables.description import manifest_properties
 from ycsbpy.tables.load_parts import Part
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
@@ -94,7 +94,7 @@ def test_what_earlier_releases_stored_is_continued(table):
     ycsbpy.load(properties=table, **SHAPE, insertcount=100, ignoremanifest=True)
     with pytest.raises(UsageError, match="has records, but no manifest"):
         resume(table)
-    store(table, "", {**description_of(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
+    store(table, "", {**manifest_properties(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
     store(table, Part.of(config).name(config), [0, 100])
     assert resume(table) == 140
 

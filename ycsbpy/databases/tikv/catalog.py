@@ -59,10 +59,10 @@ class TikvCatalog(Catalog):
         self._known = known
 
     async def notes(self, table: str) -> dict[str, str]:
-        description, progress, others = await asyncio.gather(
+        manifest, progress, others = await asyncio.gather(
             self._read(table, ""), self._scan(table, f"{table}/load-"), self._scan(table, f"{table}:")
         )
-        return {name: text for name, text in {"": description, **progress, **others}.items() if text}
+        return {name: text for name, text in {"": manifest, **progress, **others}.items() if text}
 
     async def _read(self, table: str, name: str) -> str:
         return _text(self._require_answer(await self._call(self._driver.read, NOTES, _key(table, name), None)).row)
@@ -95,15 +95,15 @@ class TikvCatalog(Catalog):
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
         behind."""
-        skip, description = len(NOTES) + 1, _note_key(table)
+        skip, manifest = len(NOTES) + 1, _note_key(table)
 
         async def notes(found: list[bytes]) -> list[bytes]:
-            return [key for key in found if key == description or _name(table, key[skip:])]
+            return [key for key in found if key == manifest or _name(table, key[skip:])]
 
         with _as_cluster_error():
             async with keys_of(self._settings()) as keys:
                 await keys.delete(*_range(_note_key(f"{table}/load-")), notes)
-                await keys.delete(description, description + b"\0", notes)
+                await keys.delete(manifest, manifest + b"\0", notes)
                 await keys.delete(*_range(_note_key(f"{table}:")), notes)
 
     async def is_empty(self, table: str) -> bool:

@@ -79,7 +79,7 @@ class Question(NamedTuple):
     types: Sequence[int] | None = None
 
 
-class _Description(NamedTuple):
+class _DescribeResult(NamedTuple):
     """The result of describing a statement: the types that were ``given``, and the resolved parameter and column
     types."""
 
@@ -183,7 +183,7 @@ class _Choice:
                 types[mark] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
         return types
 
-    def _first_accepted(self) -> Asking[_Description | None]:
+    def _first_accepted(self) -> Asking[_DescribeResult | None]:
         """Find parameter types that the server accepts, keeping as many preferred types as possible."""
         first_choices = [_FIRST_CHOICES.get(kind, _INFERRED) for kind in self._kinds]
         accepted = yield from self._describe(first_choices)
@@ -202,7 +202,7 @@ class _Choice:
                 yield tuple(map(own_types.get, kinds, others))
         yield (_INFERRED,) * len(kinds)
 
-    def _better_types(self, best: _Description) -> Asking[dict[int, int]]:
+    def _better_types(self, best: _DescribeResult) -> Asking[dict[int, int]]:
         """Return the parameters that should use the server's inferred type, because it represents the same value."""
         marks = [mark for mark in range(len(self._kinds)) if best.given[mark] != _INFERRED and self._may_improve(mark)]
         inferred = yield from self._changed(best, dict.fromkeys(marks, _INFERRED))
@@ -234,8 +234,8 @@ class _Choice:
         return _NUMERIC if inferred == _NUMERIC else None
 
     def _changed(
-        self, start: _Description, changes: dict[int, int], *, keeps_columns: bool = False
-    ) -> Asking[_Description]:
+        self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
+    ) -> Asking[_DescribeResult]:
         """Apply as many parameter type changes as the server accepts, by bisection."""
         pairs = [(mark, new_type) for mark, new_type in changes.items() if new_type != start.given[mark]]
         if not pairs:
@@ -248,11 +248,11 @@ class _Choice:
                 start = yield from self._changed(start, dict(half), keeps_columns=keeps_columns)
         return start
 
-    def _describe(self, types: Sequence[int]) -> Asking[_Description | None]:
+    def _describe(self, types: Sequence[int]) -> Asking[_DescribeResult | None]:
         answer = yield Question(self._statement.text, types)
         if not isinstance(answer, str):
             [described] = answer
-            return _Description(types, described[: len(types)], described[len(types) :])
+            return _DescribeResult(types, described[: len(types)], described[len(types) :])
         self._last_error = answer
         if self._is_in_transaction:
             yield Question(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT)
