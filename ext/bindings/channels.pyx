@@ -37,7 +37,7 @@ cdef class Statement:
     cdef public uint64_t bytes_read
     cdef public uint64_t bytes_written
 
-    cpdef note(self, int64_t ns, bint has_failed):
+    cpdef record_call(self, int64_t ns, bint has_failed):
         self.count += 1
         self.failed += has_failed
         self.sum_ns += ns

@@ -51,7 +51,7 @@ cdef class _KeyCalls:
         self.places = set()
         self.needs_places = True
 
-    cdef void note(self, int64_t began_ns, bint has_failed) noexcept:
+    cdef void record_call(self, int64_t began_ns, bint has_failed) noexcept:
         cdef int64_t ns = monotonic_ns() - began_ns
         self.count += 1
         self.failed += has_failed
@@ -190,7 +190,7 @@ cdef class DbCalls:
         cdef _Call call = self.begun(awaitable, asked, subject, writes)
         call.counts = self.tally().calls_named(name)
         if call.counts.needs_places:
-            call.counts.needs_places = self._note_place(call.counts.places, call.counts.count)
+            call.counts.needs_places = self._record_call_site(call.counts.places, call.counts.count)
         return call
 
     cdef _Call begun(self, awaitable, Asked asked, subject, int writes):
@@ -308,12 +308,12 @@ cdef class _Call(_Relay):
         if values is not None and getattr(error, "is_autocommit_conflict", False):
             return self.wait_for(self.db._retry_statement(error, self.subject, values))
         self.end(True)
-        self.db._note_failure(error, self.writes)
+        self.db._record_failure(error, self.writes)
         raise error
 
     cdef void end(self, bint has_failed) noexcept:
         if self.counts is not None:
-            self.counts.note(self.began_ns, has_failed)
+            self.counts.record_call(self.began_ns, has_failed)
         self.db._open -= 1
         if self.asked != OTHER_CALLS:
             self.db.end_waiting()
@@ -404,7 +404,7 @@ cdef class _Transaction(_Relay):
             return self.wait_for(self.db._calls.commit())
         self.outer.end_waiting()
         if self.doing == COMMITTING:
-            self.outer._tally.calls_named("commit").note(self.commit_began_ns, False)
+            self.outer._tally.calls_named("commit").record_call(self.commit_began_ns, False)
             sums.bytes_written += self.db._written
             self.keep_events()
             return self.answer
@@ -424,7 +424,7 @@ cdef class _Transaction(_Relay):
         if self.doing == WORKING:
             self.db.begin_waiting()
         else:
-            self.outer._tally.calls_named("commit").note(self.commit_began_ns, True)
+            self.outer._tally.calls_named("commit").record_call(self.commit_began_ns, True)
         self.doing = PAUSING
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9

@@ -314,7 +314,7 @@ cdef class SqlChannel(Channel):
         self.end_lookup()
         self.current = self.questions = None
         self.deadline_ns = 0
-        request.statement.counts.note(now_ns() - self.sent_ns, error is not None)
+        request.statement.counts.record_call(now_ns() - self.sent_ns, error is not None)
         if error is not None:
             self.has_committed |= error.may_have_written
             if request.guard is not None and request.guard.failure is None:

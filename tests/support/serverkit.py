@@ -94,7 +94,7 @@ def ask(server, table, question):
 
 def notes(server, table):
     async def read(_, opened):
-        return opened.notes
+        return opened.metadata
 
     return ask(server, table, read)
 

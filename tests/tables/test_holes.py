@@ -104,12 +104,12 @@ def test_reads_that_fail_are_repeated_and_never_count_as_missing(monkeypatch):
 
 def test_a_note_stays_small_and_keeps_every_place():
     places = [number**2 * 10**9 for number in range(500)]
-    text = json.dumps((Suspects() + Suspects.at(*places)).for_note())
-    stored = Suspects.of_note(json.loads(text)).places
+    text = json.dumps((Suspects() + Suspects.at(*places)).to_checkpoint())
+    stored = Suspects.from_checkpoint(json.loads(text)).places
     assert len(text) < 1500
     assert all(any(place in one for one in stored) for place in places)
 
 
 @pytest.mark.parametrize("member", [None, 5, "ab", [[1]], [[1.5, 2]], [["a", "b"]], [[-1, 2]], [[0, 10**30]]])
 def test_a_damaged_note_has_no_places(member):
-    assert not Suspects.of_note({"suspect": member})
+    assert not Suspects.from_checkpoint({"suspect": member})

@@ -23,7 +23,7 @@ class Statement:
     bytes_written: int
     """The bytes written by the command. The key and byte counters are added to the operation's ``CallCounts``. The
     Redis session sets them, because ``Db`` cannot interpret Redis replies."""
-    def note(self, ns: int, has_failed: bool) -> None: ...
+    def record_call(self, ns: int, has_failed: bool) -> None: ...
 
 class Channel:
     """An authenticated connection to a server. It closes if a reply times out or cannot be parsed."""

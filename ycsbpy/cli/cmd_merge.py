@@ -25,7 +25,7 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     ycsbpy merge 0.json 1.json -o all.json
     """
     from ycsbpy.fleet.merge_files import merge_files
-    from ycsbpy.report.details import notes
+    from ycsbpy.report.details import document_details
     from ycsbpy.report.distinct_files import check_files, named
     from ycsbpy.report.document import other_warnings, write_document
     from ycsbpy.report.screen import Result, notices, show
@@ -36,7 +36,7 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
         write_document(document, output)
     problems, warnings = document.headlines, other_warnings(document)
     for phase in document.phases:
-        show(Result(phase, problems, warnings, notes(document)))
+        show(Result(phase, problems, warnings, document_details(document)))
     if not document.phases:
         show(notices(problems, warnings))
     raise click.exceptions.Exit(document.exit_code)

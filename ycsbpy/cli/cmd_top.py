@@ -60,15 +60,15 @@ def watch(http: PdHttp, timeline: Timeline, ends: Callable[[], bool]) -> None:
     """
     from rich.live import Live
 
-    note = ""
+    notice = ""
     with Live(board(timeline), auto_refresh=False) as live:
         try:
             while not ends():
                 try:
                     timeline.add(look(http))
-                    note = ""
+                    notice = ""
                 except ClusterError as error:
-                    note = str(error)
-                live.update(board(timeline, note), refresh=True)
+                    notice = str(error)
+                live.update(board(timeline, notice), refresh=True)
         except KeyboardInterrupt:
             return

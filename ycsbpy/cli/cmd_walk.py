@@ -144,8 +144,8 @@ class _Waiting:
         if self._live is None:
             self._live = Live(console=Console(file=sys.stderr), auto_refresh=False, transient=True)
             self._live.start()
-        note = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
-        self._live.update(board(timeline, note), refresh=True)
+        notice = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
+        self._live.update(board(timeline, notice), refresh=True)
 
     def clear(self) -> None:
         """Remove the live view."""

@@ -19,7 +19,7 @@ from ycsbpy.measure.problems import (
     Kind,
 )
 from ycsbpy.report.capacity_curve import search_lines
-from ycsbpy.report.details import details, notes
+from ycsbpy.report.details import details, document_details
 from ycsbpy.report.document import other_warnings
 from ycsbpy.report.recording import final_figures
 from ycsbpy.report.stages import stage_lines
@@ -182,7 +182,7 @@ class ForPeople(Printer):
             return
         click.echo()
         for phase in document.phases:
-            show(Result(phase, problems, warnings, notes(document), self._job.settings.shown_latency))
+            show(Result(phase, problems, warnings, document_details(document), self._job.settings.shown_latency))
         if not document.phases:
             show(notices(problems, warnings))
 
@@ -240,7 +240,7 @@ class ForPrograms(Printer):
             self._print_figures(phase)
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
-            for title, text in [*details(phase, show), *notes(document)]:
+            for title, text in [*details(phase, show), *document_details(document)]:
                 click.echo(fitted(f"{title}: {text}", sys.stderr), err=True)
             for place, (title, text) in enumerate(why_lines(phase)):
                 label = f"{title}:" if place == 0 else ""

@@ -30,28 +30,28 @@ SPARK_WIDTH = 40
 EVENTS_SHOWN = 6
 
 
-def board(timeline: Timeline, note: str = "") -> RenderableType:
-    """Build the live cluster view of ``top`` and ``walk``, as wide as the terminal. ``note`` is its last line."""
-    return _Board(timeline, note)
+def board(timeline: Timeline, footer: str = "") -> RenderableType:
+    """Build the live cluster view of ``top`` and ``walk``, as wide as the terminal. ``footer`` is its last line."""
+    return _Board(timeline, footer)
 
 
 @dataclass(frozen=True, slots=True)
 class _Board:
     timeline: Timeline
-    note: str = ""
+    footer: str = ""
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        yield _drawn(self.timeline, self.note, options.max_width)
+        yield _drawn(self.timeline, self.footer, options.max_width)
 
 
-def _drawn(timeline: Timeline, note: str, width: int) -> RenderableType:
+def _drawn(timeline: Timeline, footer: str, width: int) -> RenderableType:
     from rich.console import Group
     from rich.table import Table
     from rich.text import Text
 
     samples = timeline.samples
     if not samples:
-        return Text(note or "PD has not responded yet")
+        return Text(footer or "PD has not responded yet")
     last = samples[-1]
     rows = store_rows(last.stores)
     spark_width = _spark_width(rows, width)
@@ -77,7 +77,7 @@ def _drawn(timeline: Timeline, note: str, width: int) -> RenderableType:
         f"{counted(up, 'store')} Up  {counted(last.operators, 'operator')}  {now}"
     )
     events = [Text(f"{clock(event.at_s):>8}  {event.text}") for event in timeline.events[-EVENTS_SHOWN:]]
-    return Group(Text(head, style="bold"), table, *events, *([Text(note, style="dim")] if note else []))
+    return Group(Text(head, style="bold"), table, *events, *([Text(footer, style="dim")] if footer else []))
 
 
 def _spark_width(rows: Sequence[Sequence[str]], width: int) -> int:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Dropped", "drop"]
 
-_NOTES = "ycsbpy.tables"
+_METADATA_TABLE = "ycsbpy.tables"
 
 
 def drop(
@@ -40,7 +40,7 @@ def drop(
     database = database_of(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.has_catalog:
         raise _no_tables(database)
-    if config.text("table").partition(":")[0] == _NOTES:
+    if config.text("table").partition(":")[0] == _METADATA_TABLE:
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
     if isinstance(config, ConfigWithWorkload):
         config.check_drop()

@@ -283,26 +283,26 @@ def load_config(
     Raises ``UsageError``, or its subclasses ``PropertyError`` and ``NotSupportedError``, for the first invalid input,
     and ``DriverError`` if `extra` conflicts with known properties.
     """
-    notes: list[str] = []
+    warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHost)}
     in_url = {name for name, text in (flags or {}).items() if _place(text, "") == IN_URL}
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
     by_scheme = {name: set_flags.pop(name) for name, text in (flags or {}).items() if _place(text, "") == BY_SCHEME}
     written = [
         *(_Written(name, text, BY_SCHEME, Rank.USER) for name, text in by_scheme.items()),
-        *_written_by_user(user_file, notes),
+        *_written_by_user(user_file, warnings),
         *_written_by_program_name(as_go_ycsb=as_go_ycsb),
-        *_written_in_files(files, notes, as_go_ycsb=as_go_ycsb),
+        *_written_in_files(files, warnings, as_go_ycsb=as_go_ycsb),
         *_written_as_options(overrides),
         *_written_as_arguments(arguments or {}, extra),
         *_written_as_flags(set_flags),
     ]
     paths = [user_file, *(path for path, _ in _found_files(files))]
-    config = _build(written, notes, lenient=lenient, extra=extra)
+    config = _build(written, warnings, lenient=lenient, extra=extra)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     for host in hosts.values():
         config = host.complete(config, is_url=bool(in_url))
-    return _with_note_on_shipped(_with_implied_records(config))
+    return _with_go_ycsb_workload_warning(_with_implied_records(config))
 
 
 def make_config(
@@ -343,9 +343,9 @@ def _written_by_program_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
         yield _Written(name, text, f"started as {go_ycsb.PROGRAM}", Rank.USER)
 
 
-def _written_in_files(files: Sequence[str], notes: list[str], *, as_go_ycsb: bool = False) -> Iterator[_Written]:
+def _written_in_files(files: Sequence[str], warnings: list[str], *, as_go_ycsb: bool = False) -> Iterator[_Written]:
     for path, shown_name in _found_files(files):
-        yield from _written_in(path, shown_name, Rank.FILE, notes)
+        yield from _written_in(path, shown_name, Rank.FILE, warnings)
         if as_go_ycsb and shown_name.startswith(_SHIPPED):
             for known, text in go_ycsb.WORKLOAD_VALUES.get(path.name, {}).items():
                 yield _Written(known, text, f"go-ycsb's {path.name}", Rank.FILE)
@@ -363,17 +363,19 @@ def _file_names(argument: str) -> list[str]:
     return [*names] or [argument]
 
 
-def _written_by_user(path: Path | None, notes: list[str]) -> Iterator[_Written]:
+def _written_by_user(path: Path | None, warnings: list[str]) -> Iterator[_Written]:
     if path is not None:
-        yield from _written_in(path, str(path), Rank.USER, notes)
+        yield from _written_in(path, str(path), Rank.USER, warnings)
 
 
-def _written_in(path: Path, shown_name: str, rank: Rank, notes: list[str]) -> Iterator[_Written]:
+def _written_in(path: Path, shown_name: str, rank: Rank, warnings: list[str]) -> Iterator[_Written]:
     lines: dict[str, int] = {}
     for entry in read_properties(path, shown_name):
         where = f"{shown_name}:{entry.line}"
         if (name := entry.name.lower()) in lines:
-            notes.append(f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used")
+            warnings.append(
+                f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used"
+            )
         lines[name] = entry.line
         yield _Written(entry.name, entry.value, where, rank)
 
@@ -494,8 +496,8 @@ def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> _Expansio
     return _Expansion(dataclasses.replace(item, text=text), used)
 
 
-def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
-    """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``notes``."""
+def _build(written: Sequence[_Written], warnings: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
+    """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``warnings``."""
     table = _table_with(extra)
     settings = {name: _default(entry) for name, entry in table.items()}
     last, in_lower_case = _last_by_name(written), {name.lower(): entry for name, entry in table.items()}
@@ -512,28 +514,28 @@ def _build(written: Sequence[_Written], notes: list[str], *, lenient: bool, extr
         if entry is None:
             unknown[item.name] = item.text
             if name.partition(".")[0] in foreign:
-                notes.append(no_effect(printable(item.name), "it is for another database", where=item.where))
+                warnings.append(no_effect(printable(item.name), "it is for another database", where=item.where))
             elif name not in variables:
-                notes.append(
-                    _unknown_property(item, table, extra, lenient=lenient, with_hint=len(notes) < _MOST_WARNINGS)
+                warnings.append(
+                    _unknown_property(item, table, extra, lenient=lenient, with_hint=len(warnings) < _MOST_WARNINGS)
                 )
         elif entry.ignored:
-            notes.extend(_note_on_ignored(entry, item))
+            warnings.extend(_ignored_property_warnings(entry, item))
         else:
             final, used = _expand_variables(item, last)
             if any(one.lower() in secrets or is_secret(one, _value_of(one, last)) for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
             remember(item.name, final.text, secret=entry.secret)
             unset = [one for one, is_set in used.items() if not is_set]
-            notes += _notes_on_unset(item, unset, has_secret=_has_secret(item, entry))
+            warnings += _unset_variable_warnings(item, unset, has_secret=_has_secret(item, entry))
             if entry.name.endswith(".*"):
                 entry = _member_of(entry, item)
                 table[entry.name] = entry
-            settings[entry.name] = _setting(entry, final, notes)
-    if len(notes) > _MOST_WARNINGS:
-        notes[_MOST_WARNINGS:] = [f"further warnings about properties: {len(notes) - _MOST_WARNINGS:,}"]
+            settings[entry.name] = _setting(entry, final, warnings)
+    if len(warnings) > _MOST_WARNINGS:
+        warnings[_MOST_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MOST_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
-    return Config(table, settings, tuple(notes), unknown, _unused=unused)
+    return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
 def _member_of(family: Property, item: _Written) -> Property:
@@ -553,7 +555,7 @@ def _has_secret(item: _Written, entry: Property | None) -> bool:
     return bool(entry and entry.secret) or masked(item.name, item.text) != item.text
 
 
-def _notes_on_unset(item: _Written, unset: Sequence[str], *, has_secret: bool) -> list[str]:
+def _unset_variable_warnings(item: _Written, unset: Sequence[str], *, has_secret: bool) -> list[str]:
     names = dict.fromkeys(MASK if has_secret else printable(name) for name in unset)
     return [f"{item.where}: {item.name}: ${{{name}}} is not set, so it is empty" for name in names]
 
@@ -579,12 +581,14 @@ def _unknown_property(
     return str(error)
 
 
-def _setting(entry: Property, item: _Written, notes: list[str]) -> Setting:
+def _setting(entry: Property, item: _Written, warnings: list[str]) -> Setting:
     if item.rank is not Rank.FLAG and go_ycsb.means_default(entry, item.text):
         default = entry.default or entry.unset
-        notes.append(f"{item.where}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}")
+        warnings.append(
+            f"{item.where}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}"
+        )
         return _default(entry)
-    notes.extend(_notes_on_text(entry, item))
+    warnings.extend(_suspicious_text_warnings(entry, item))
     return _checked_setting(entry, item)
 
 
@@ -597,7 +601,7 @@ def _with_implied_records(config: Config) -> Config:
     return dataclasses.replace(config, settings={**config.settings, "recordcount": implied})
 
 
-def _with_note_on_shipped(config: Config) -> Config:
+def _with_go_ycsb_workload_warning(config: Config) -> Config:
     """Add a warning, under a go-ycsb profile, if a built-in workload differs from go-ycsb's file of the same name."""
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
@@ -640,7 +644,7 @@ def _checked_setting(entry: Property, written: _Written) -> Setting:
     return Setting(value, written.where, written.rank)
 
 
-def _note_on_ignored(entry: Property, written: _Written) -> list[str]:
+def _ignored_property_warnings(entry: Property, written: _Written) -> list[str]:
     """Return a warning for an ignored property, unless it is set to its default."""
     try:
         asks_for_nothing = entry.default is not None and entry.parse(written.text) == entry.default_value
@@ -649,18 +653,18 @@ def _note_on_ignored(entry: Property, written: _Written) -> list[str]:
     return [] if asks_for_nothing else [no_effect(written.name, entry.ignored, where=written.where)]
 
 
-def _notes_on_text(entry: Property, written: _Written) -> list[str]:
+def _suspicious_text_warnings(entry: Property, written: _Written) -> list[str]:
     if entry.kind is not Kind.TEXT:
         return []
-    notes = []
+    warnings = []
     if written.text != written.text.strip():
-        notes.append(f"{written.where}: {written.name}: the value begins or ends with white space")
+        warnings.append(f"{written.where}: {written.name}: the value begins or ends with white space")
     if " # " in written.text:
         reason = "the value includes the text after #; put comments on separate lines"
-        notes.append(f"{written.where}: {written.name}: {reason}")
+        warnings.append(f"{written.where}: {written.name}: {reason}")
     if len(written.text) > 1 and written.text.startswith('"') and written.text.endswith('"'):
-        notes.append(f"{written.where}: {written.name}: the quotes are part of the value")
-    return notes
+        warnings.append(f"{written.where}: {written.name}: the quotes are part of the value")
+    return warnings
 
 
 def _text_of(value: object) -> str:

@@ -34,7 +34,7 @@ _FULL_MACHINE = 0.95
 _SLOW_SYNC_WITHOUT_CORES_S = 0.01
 _FOR_A_CLIENT, _FOR_A_FAILURE = 8, 4
 """The maximum extra requests for setting up one connection, and after one error or missing record."""
-_NOTES_A_SECOND, _FOR_A_SAMPLE = 6, 2
+_METADATA_REQUESTS_PER_S, _FOR_A_SAMPLE = 6, 2
 _FOR_A_GENERATOR = 50
 """The maximum requests that a load generator sends for table metadata and checks."""
 
@@ -94,7 +94,7 @@ class ServerFigures:
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
         ours += _FOR_A_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
         ours += _FOR_A_CLIENT * summary.clients * max(1, counters.servers)
-        ours += (_FOR_A_GENERATOR + _NOTES_A_SECOND * counters.seconds) * max(1, len(summary.load_generators))
+        ours += (_FOR_A_GENERATOR + _METADATA_REQUESTS_PER_S * counters.seconds) * max(1, len(summary.load_generators))
         return max(0.0, counters.of(counter) - ours)
 
     @property

@@ -127,9 +127,9 @@ class Rights:
     """
     sent: set[str] = field(default_factory=set)
     """Checksums of the DDL statements that the current ``after_load`` call has sent."""
-    note_sent: Callable[[], Awaitable[None]] | None = None
+    save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
     """A callback that saves ``sent`` in the metadata. Set only for ``after_load``."""
-    note_planned: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
+    save_planned_objects: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
     """A callback that saves the names of objects about to be created, in case the process is killed. Set only in a
     load."""
 
@@ -210,9 +210,9 @@ class OwnTables(ABC):
         The string is empty if the database provides no identity. Raises ``UsageError`` for an invalid table name.
         """
 
-    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the tables whose current identity matches the identity recorded in the metadata."""
-        return [name for name, identity in present.items() if noted.get(name) == identity]
+        return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def lasting_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives a rebuild. ``proven`` accepts it as a recorded
@@ -242,7 +242,7 @@ class OwnTables(ABC):
     def guard(self, rights: Rights) -> Guard:
         return Guard(rights)
 
-    async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+    async def proven_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Return the recorded objects that still exist."""
         return []
 
@@ -260,7 +260,7 @@ class OwnTables(ABC):
         """Find the existing objects that the SQL in ``texts`` would create or rename, without executing it."""
         return Definitions()
 
-    async def other_notes(self, table: str, name: str) -> dict[str, str]:
+    async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
         """Return the metadata entry ``name`` of every table except ``table``, if the database can list them."""
         return {}
 

@@ -121,7 +121,7 @@ class OwnWrites:
             page: Pairs = []
             if not asked.is_empty:
                 page = await stored(asked.start, asked.end or b"", limit, reverse=reverse, keys_only=keys_only)
-                self._note_hidden(asked, page)
+                self._record_overwritten(asked, page)
             is_last = len(page) < limit
             passed = rest
             if not is_last:
@@ -148,7 +148,7 @@ class OwnWrites:
             self._order = _KeyOrder(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
-    def _note_hidden(self, asked: _Range, page: Pairs) -> None:
+    def _record_overwritten(self, asked: _Range, page: Pairs) -> None:
         replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
         if any(self.values[key] is None for key in replaced):
             passed, _ = asked.split_after(replaced[-1])

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from types import FrameType
 
-__all__ = ["PLACED_CALLS", "note_place"]
+__all__ = ["PLACED_CALLS", "record_call_site"]
 
 PLACED_CALLS = 50
 """The number of calls of each kind whose source line is recorded. The limit exists because walking the stack is
 slow."""
 
 
-def note_place(places: set[str]) -> None:
+def record_call_site(places: set[str]) -> None:
     """Add the calling line of the user's code, such as ``shop.py:12``, to the set.
 
     Nothing is added if the call runs in a separate task, or if ycsbpy makes the call itself, as with a commit.

@@ -14,7 +14,7 @@ from ycsbpy._native.channels import Statement
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.places import PLACED_CALLS, note_place
+from ycsbpy.drivers.places import PLACED_CALLS, record_call_site
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import group_key
 from ycsbpy.measure.statement_words import name_of
@@ -88,7 +88,7 @@ class StatementTally(dict[str, Statement]):
                 name = OTHER_STATEMENTS
         counts = self.setdefault(name, Statement())
         if counts.count < PLACED_CALLS:
-            note_place(self.places.setdefault(name, set()))
+            record_call_site(self.places.setdefault(name, set()))
         return counts
 
 

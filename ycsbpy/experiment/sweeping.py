@@ -113,7 +113,7 @@ class _Sweep:
             document = await self._measured(run)
         except YcsbpyError as error:
             if not self._stop.reason:
-                self._note_failure(run, error)
+                self._record_failure(run, error)
             document = None
         if document is not None and not self._stop.reason:
             environment = {**document.environment, "arguments": _command(self._plan)}
@@ -127,7 +127,7 @@ class _Sweep:
             self._has_report = True
             self._detail(_outcome(document))
 
-    def _note_failure(self, run: Run, error: YcsbpyError) -> None:
+    def _record_failure(self, run: Run, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
         failure = make_problem(Kind.FAILED, str(error), exit_code)
         if isinstance(error, MistakeError):

@@ -9,7 +9,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.existing_table import ask, fetch_manifest, fetch_table_config, is_empty
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.tables.created_note import CreatedNote
+from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, Manifest, is_explicit
 from ycsbpy.tables.which_life import life_of
 
@@ -85,11 +85,11 @@ def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
     async def have_no_owner(driver: DriverBase, table: Table) -> bool:
         if (own_tables := capabilities_of(driver).own_tables) is None:
             return False
-        notes = {}
+        metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table
-            notes = await own_tables(driver).other_notes(table.name, CREATED)
-        parsed = (CreatedNote.parse(text, name) for name, text in notes.items())
-        return not any(note and case.table_names & note.tables.keys() for note in parsed)
+            metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED)
+        parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
+        return not any(entry and case.table_names & entry.tables.keys() for entry in parsed)
 
     can_find_size = isinstance(config, ScenarioConfig) and config.can_find_size
     return can_find_size and ask(case.database, config, None, have_no_owner, False)

@@ -46,12 +46,12 @@ def on_workers(where: str | None) -> Perform:
     async def perform(job: Job, *, say: Say = lambda _: None, **options: Any) -> Document:
         workers = workers_for(job, where)
 
-        def say_and_note(line: str) -> None:
+        def notify_and_record(line: str) -> None:
             workers.said.add(line)
             say(line)
 
         try:
-            return await perform_async(job, say=say_and_note, workers=workers, **options)
+            return await perform_async(job, say=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if workers.where != AUTO or job.command != "run" or workers.crew is None or workers.crew.has_started:
                 raise

@@ -160,7 +160,7 @@ async def _begin_keeping_progress(
         keeper.needs_quiet = not keeper.has_log
     if can_find_holes(job.config, workload) or keeper.has_log or keeper.needs_quiet:
         table.load = keeper.disturbances
-    if table.keeps_notes:
+    if table.uses_metadata:
         await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))
     return keeper
 

@@ -62,10 +62,10 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
 
 async def drop_data(job: Job, table: Table, say: Say) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
-    noted = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
-    noted.silent = table.silent
-    await noted.refresh()
-    for line in f"dropdata: {await Deletion(noted, job.config, say).perform()}".splitlines():
+    with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
+    with_metadata.silent = table.silent
+    await with_metadata.refresh()
+    for line in f"dropdata: {await Deletion(with_metadata, job.config, say).perform()}".splitlines():
         say(line)
     await table.refresh()
 

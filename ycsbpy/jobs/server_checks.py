@@ -100,7 +100,7 @@ async def _check_exists(table: Table) -> None:
     """Raise ``RunError`` if the table is missing or empty, which helps more than an error about missing properties."""
     with suppress(ClusterError, TimeoutError):
         async with asyncio.timeout(_WITHIN_S):
-            if not table.notes and await table.is_empty():
+            if not table.metadata and await table.is_empty():
                 advice = "load it first, or name another with --table"
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
 
@@ -118,7 +118,7 @@ async def _with_table(job: Job, database: Database) -> Ready:
     is_new = database.given is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
     if table is not None:
-        await _read_notes(table, is_needed=job.command == "load" or job.completion is not None)
+        await _read_metadata(table, is_needed=job.command == "load" or job.completion is not None)
     return Ready(driver, table, job.workload, is_new)
 
 
@@ -154,7 +154,7 @@ async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> No
         await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.say)
 
 
-async def _read_notes(table: Table, *, is_needed: bool) -> None:
+async def _read_metadata(table: Table, *, is_needed: bool) -> None:
     """Read the table's metadata. Unless it ``is_needed``, ignore failures: the run will report them itself."""
     try:
         async with asyncio.timeout(None if is_needed else _WITHIN_S):
@@ -162,7 +162,7 @@ async def _read_notes(table: Table, *, is_needed: bool) -> None:
     except (ClusterError, TimeoutError):
         if is_needed:
             raise
-        table.keeps_notes = False
+        table.uses_metadata = False
 
 
 async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver, table: Table | None) -> Workload:

@@ -130,7 +130,7 @@ def compare_documents(
         notes.append(detectable_change([row.change for row in rows[:1]], repetitions))
     else:  # the throughput is just the target
         notes.append(detectable_change([row.change for row in overall if row.name == "p95"], repetitions, "p95"))
-    notes += [*_notes(old, new, rows, conditions), assumed_spread(repetitions)]
+    notes += [*_advice_for_inconclusive(old, new, rows, conditions), assumed_spread(repetitions)]
     return Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
@@ -377,7 +377,7 @@ def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], 
     return largest_change([before, now], least_factor=1.1 if is_proven else 2)
 
 
-def _notes(
+def _advice_for_inconclusive(
     old: Sequence[NamedDocument],
     new: Sequence[NamedDocument],
     rows: Sequence[ComparisonRow],

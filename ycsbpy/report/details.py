@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["circumstances", "details", "measured_servers", "notes", "overall_text", "stop_reason"]
+__all__ = ["circumstances", "details", "document_details", "measured_servers", "overall_text", "stop_reason"]
 
 _SLOW_SHARD, _MAX_OUTLIERS = 0.8, 3
 _FEW_MISSES = 0.001
@@ -94,7 +94,7 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
     return ", ".join([*parts, f"mean {duration(glance.mean_ns)}", f"p95 {duration(glance.p95_ns)}"])
 
 
-def notes(document: Document) -> list[tuple[str, str]]:
+def document_details(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the checks that passed after the run, followed by the run's context."""
     return [*(("Proven", proof) for proof in document.proofs), *circumstances(document)]
 

@@ -43,7 +43,7 @@ class _Hook:
         with self._lock:
             self._users += 1
             if self._users == 1 and hasattr(warnings, _HOOK):
-                self._replacement = partial(_note_dropped_coroutine, getattr(warnings, _HOOK))
+                self._replacement = partial(_on_unawaited_coroutine, getattr(warnings, _HOOK))
                 setattr(warnings, _HOOK, self._replacement)
 
     def release(self) -> None:
@@ -74,7 +74,7 @@ def noticing_awaits() -> Iterator[Client]:
         CLIENT.reset(token)
 
 
-def _note_dropped_coroutine(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
+def _on_unawaited_coroutine(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
     client = CLIENT.get()
     # A garbage-collected coroutine may belong to any operation, such as one that a failed call ended early.
     if client is None or client.db is None or gc.is_finalized(coroutine):

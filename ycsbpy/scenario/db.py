@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, ended_by
-from ycsbpy.drivers.places import PLACED_CALLS, note_place
+from ycsbpy.drivers.places import PLACED_CALLS, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback, expected_name, leaves_of
@@ -212,15 +212,15 @@ class Db(DbCalls):
 
     # -- called by the native part
 
-    def _note_place(self, places: set[str], count: int) -> bool:
+    def _record_call_site(self, places: set[str], count: int) -> bool:
         """Record the source location of a key-value call. Return whether to record the next call of this kind too."""
-        note_place(places)
+        record_call_site(places)
         return count < PLACED_CALLS
 
     def _refuse_sql(self) -> NotSupportedError:
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
 
-    def _note_failure(self, error: BaseException, writes: int) -> None:
+    def _record_failure(self, error: BaseException, writes: int) -> None:
         if isinstance(error, asyncio.CancelledError):
             error = AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
             if self._table.has_sessions:

@@ -149,7 +149,7 @@ class ScenarioLoad(ScenarioWorkload):
         else:
             task.loaded += self._count_new_records(task, first_record)
         if self.order is not None:
-            self.order.note_end(task.kind, is_ok=not result.outcome)
+            self.order.record_completion(task.kind, is_ok=not result.outcome)
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
         """Whether a failed load operation may be retried. After an unknown outcome, a batch needs the batch log, and a

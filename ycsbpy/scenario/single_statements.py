@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.native_path import SingleStatements
-from ycsbpy.drivers.places import note_place
+from ycsbpy.drivers.places import record_call_site
 from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.steps import result_of_exception, with_parameters
@@ -66,7 +66,7 @@ class _EmptyDb:
 
     async def sql(self, *_call: object) -> Rows:
         self.statements += 1
-        note_place(self.places)
+        record_call_site(self.places)
         return Rows()
 
     def count(self, event: str) -> None:

@@ -34,7 +34,7 @@ class StepOrder(KeyOrder):
         self._has_clients.set()
         return _PlaceInSteps(self)
 
-    def note_end(self, kind: int, *, is_ok: bool) -> None:
+    def record_completion(self, kind: int, *, is_ok: bool) -> None:
         """Record that an operation of a load step has finished or will never start."""
         self._has_failure |= not is_ok
         self._left[kind] -= 1

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
-from ycsbpy.tables.created_note import CreatedNote
+from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DELETES, MANIFEST_ENTRY, Manifest, completed, is_explicit
 from ycsbpy.tables.extent import end_of_records
 from ycsbpy.tables.insert_position import exist
@@ -49,11 +49,11 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
 
 def as_planned(table: Table, config: Config) -> Config:
     """Restore the properties of a load that was interrupted before it stored its manifest, for ``--resume``."""
-    note = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
-    if note is None or not isinstance(config, ConfigWithWorkload):
+    created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
+    if created is None or not isinstance(config, ConfigWithWorkload):
         return config
     known = {"recordcount", *config.table_properties()}  # a database must not set other properties
-    for name, text in note.planned_properties.items():
+    for name, text in created.planned_properties.items():
         if name in known and not is_explicit(config, name):
             config = config.with_value(name, text, "the interrupted load")
     return config
@@ -61,7 +61,7 @@ def as_planned(table: Table, config: Config) -> Config:
 
 async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Apply the manifest to the configuration. An explicit ``recordcount`` may include records added after the load."""
-    text, stored = table.notes.get(MANIFEST_ENTRY, ""), table.manifest
+    text, stored = table.metadata.get(MANIFEST_ENTRY, ""), table.manifest
     if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
         return completed(config, text)
     has_count = is_explicit(config, "recordcount")
@@ -71,7 +71,7 @@ async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: 
     known = max(stored.all_records, await end_of_inserts(driver, table, keys, stored.all_records))
     records = await end_of_records(driver, keys, known)
     config = completed(config, text, records)
-    if records > stored.all_records and not has_count and DELETES not in table.notes:
+    if records > stored.all_records and not has_count and DELETES not in table.metadata:
         used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
         return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
     return config

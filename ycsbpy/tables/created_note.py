@@ -14,7 +14,7 @@ from ycsbpy.formats import Format
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["CreatedNote", "Stage", "parse_object"]
+__all__ = ["CreatedObjects", "Stage", "parse_object"]
 
 FORMAT = Format("note of a scenario's tables", key="format")
 
@@ -30,7 +30,7 @@ class Stage(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class CreatedNote:
+class CreatedObjects:
     """The stored list of the tables and other objects that a scenario has created, and therefore owns."""
 
     tables: Mapping[str, str] = field(default_factory=dict)
@@ -61,7 +61,7 @@ class CreatedNote:
         return self.stage is Stage.READY
 
     @classmethod
-    def parse(cls, text: str, table: str) -> CreatedNote | None:
+    def parse(cls, text: str, table: str) -> CreatedObjects | None:
         """Parse the entry, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)

@@ -35,7 +35,7 @@ __all__ = ["Deleted", "deleted_records", "deletes", "noting_deletes"]
 
 FORMAT = Format("note of deletes", key="format")
 
-_LIKELY_NOTES = 10
+_MAX_UNRECORDED_INTERVALS = 10
 """A killed run has probably deleted at most this many update intervals' worth of records since its last update."""
 _MOST_IN_FLIGHT = 4096
 _LAST_S = 2.0
@@ -100,15 +100,17 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
 
     Sample reads confirm the result, because another tool may have reloaded the records.
     """
-    if table is None or (stored := table.note(DELETES, FORMAT)) is None:
+    if table is None or (stored := table.parse_entry(DELETES, FORMAT)) is None:
         return Deleted()
     try:
-        noted, unfinished = _parse_note(stored, table)
+        recorded, unfinished = _parse_entry(stored, table)
     except (KeyError, TypeError, ValueError):
         return Deleted()
-    done = tuple([part for part in noted.done if await missing_share(driver, workload, part, reads_gaps=True)])
-    doubtful = tuple([part for part in noted.doubtful if await missing_share(driver, workload, part, reads_gaps=True)])
-    is_suspect = noted.is_suspect and bool(doubtful)
+    done = tuple([part for part in recorded.done if await missing_share(driver, workload, part, reads_gaps=True)])
+    doubtful = tuple(
+        [part for part in recorded.doubtful if await missing_share(driver, workload, part, reads_gaps=True)]
+    )
+    is_suspect = recorded.is_suspect and bool(doubtful)
     if unfinished is not None:
         more = range(unfinished.next, await _end_of_doubt(driver, workload, unfinished))
         is_unlikely = known_gaps(workload).only_exact().count_outside(more) > unfinished.likely
@@ -116,7 +118,7 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
     return Deleted(done, doubtful, is_suspect)
 
 
-def _parse_note(stored: dict[str, Any], table: Table) -> tuple[Deleted, _UnfinishedRun | None]:
+def _parse_entry(stored: dict[str, Any], table: Table) -> tuple[Deleted, _UnfinishedRun | None]:
     if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
         oldest = _parse_number(stored["oldest"])
         was_killed = any(user.numbers for name, user in users_of(table).items() if name not in table.written)
@@ -150,25 +152,25 @@ async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run
     return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
 
 
-class _NoteWriter:
+class _DeleteTracker:
     """Stores the ranges that this run and earlier runs have deleted in the table's metadata."""
 
     def __init__(self, table: Table, workload: CoreWorkload, before: Deleted, in_flight: int) -> None:
         self._table, self._workload, self._before, self._in_flight = table, workload, before, in_flight
         self._drawn = records_of(workload).start
-        self._most_between_notes = 0
+        self._max_per_interval = 0
         """The maximum number of records that the run has deleted between two metadata updates."""
 
     def _advance(self) -> None:
         drawn = max(self._drawn, next_to_delete(self._workload))
         if drawn == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
             drawn = max(self._drawn, records_of(self._workload).stop)
-        self._drawn, self._most_between_notes = drawn, max(self._most_between_notes, drawn - self._drawn)
+        self._drawn, self._max_per_interval = drawn, max(self._max_per_interval, drawn - self._drawn)
 
     async def renew(self) -> None:
         self._advance()
         done = max(records_of(self._workload).start, self._drawn - self._in_flight)
-        likely = min(MAX_COUNT, 2 * self._in_flight + _LIKELY_NOTES * self._most_between_notes)
+        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_per_interval)
         await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
     async def end(self, driver: Driver | SyncDriver) -> None:
@@ -190,7 +192,7 @@ class _NoteWriter:
         records = records_of(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(self._before, done=_join_ranges((*self._before.done, loaded, inserted)))
-        note = {
+        entry = {
             **FORMAT.marker,
             "oldest": end,  # the only key that earlier releases read
             "done": [[part.start, part.stop] for part in now.done],
@@ -198,7 +200,7 @@ class _NoteWriter:
             "suspect": now.is_suspect,
             "unfinished": unfinished,
         }
-        await self._table.write(DELETES, json.dumps(note))
+        await self._table.write(DELETES, json.dumps(entry))
 
 
 @asynccontextmanager
@@ -206,14 +208,19 @@ async def noting_deletes(
     job: Work, driver: Driver | SyncDriver, table: Table, workload: Workload
 ) -> AsyncIterator[None]:
     """Record the run's deletes in the table's metadata once a second, for the duration of the context."""
-    if job.command != "run" or not isinstance(workload, CoreWorkload) or not deletes(workload) or not table.keeps_notes:
+    if (
+        job.command != "run"
+        or not isinstance(workload, CoreWorkload)
+        or not deletes(workload)
+        or not table.uses_metadata
+    ):
         yield
         return
     before = await deleted_records(driver, table, workload)
-    notes = _NoteWriter(table, workload, before, job.settings.threadcount * job.settings.batch)
-    await notes.renew()
+    tracker = _DeleteTracker(table, workload, before, job.settings.threadcount * job.settings.batch)
+    await tracker.renew()
     try:
-        async with each_second(notes.renew):
+        async with each_second(tracker.renew):
             yield
     finally:
-        await notes.end(driver)
+        await tracker.end(driver)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.tables.created_note import CreatedNote
+from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, Manifest
 from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.users import Presence, User, using
@@ -92,11 +92,11 @@ class Deletion:
         keyprefix, stored = config.text("keyprefix"), table.manifest
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
-            table.keeps_notes, table.notes, stored = False, {}, None  # the metadata belongs to the table a
+            table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
         self.start = _bytes(inner)
-        has_own_tables = self._life.drops_by_note(table)
-        created = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
+        has_own_tables = self._life.drops_recorded_objects(table)
+        created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
         if created is not None and (created.tables or created.objects) and not has_own_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
@@ -115,7 +115,7 @@ class Deletion:
             self._may_take_any = False
         self._table = table
         self._presence: Presence | None = None
-        self._is_untouched = DROPPING not in table.notes
+        self._is_untouched = DROPPING not in table.metadata
         self._first_chosen: list[bytes] = []
         self._only_looks = False
         self.say = say
@@ -128,14 +128,14 @@ class Deletion:
         """
         table = self._table
         try:
-            if not table.notes and await self._needs_no_note():
-                await self._delete_without_note()
+            if not table.metadata and await self._skips_drop_marker():
+                await self._delete_without_marker()
             else:
                 async with using(table, User("drop")) as self._presence:
                     await self._delete_keys()
                     await self._presence.check()
             self._is_untouched = False
-            if table.keeps_notes:
+            if table.uses_metadata:
                 await table.catalog.forget(table.name)
         except ClusterError as error:
             if self._is_untouched:
@@ -143,7 +143,7 @@ class Deletion:
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
 
-    async def _needs_no_note(self) -> bool:
+    async def _skips_drop_marker(self) -> bool:
         """Return whether a table without metadata should be dropped without writing a drop marker first.
 
         The marker could be the first raw key in a transactional cluster. The table may also belong to an application,
@@ -151,7 +151,7 @@ class Deletion:
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
-    async def _delete_without_note(self) -> None:
+    async def _delete_without_marker(self) -> None:
         try:
             self.result.remarks = await self._life.drop(self._table, self)
         except ClusterError as error:
@@ -163,7 +163,7 @@ class Deletion:
 
         After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
         """
-        table, was_interrupted = self._table, DROPPING in self._table.notes
+        table, was_interrupted = self._table, DROPPING in self._table.metadata
         await table.write(DROPPING, json.dumps(FORMAT.marker))
         self._is_untouched = False
         try:

@@ -33,7 +33,7 @@ class Disturbances:
         self._part, self._workload, self._silent_s = part, workload, silent_s
         self.suspects = Suspects()
         self.servers_lost = 0
-        self.has_lost_notes = False
+        self.has_lost_metadata = False
         self._positions = deque([part.first], maxlen=_WINDOWS_TO_NOTICE)
         """The record number that the load had reached at the end of each recent time window."""
         self._window_s = math.inf
@@ -55,13 +55,13 @@ class Disturbances:
         self._positions.append(position)
         self._has_stood_still, self._window_s = self._has_been_silent(), monotonic()
 
-    def notes_went_back(self) -> None:
+    def on_metadata_rollback(self) -> None:
         """Mark the recent records as suspect, because the database has lost a recent metadata write."""
-        self.has_lost_notes = True
+        self.has_lost_metadata = True
         lately = [range(self._positions[0], self._position() + 1)]
         self.suspects += Suspects(stalls=lately) if self.servers_lost else Suspects(places=lately)
 
-    def explain_missing_notes(self) -> bool:
+    def explains_missing_metadata(self) -> bool:
         """Return whether a failover explains why the table's metadata is missing.
 
         Otherwise another command may have dropped the table, which it does only if this process has stalled.

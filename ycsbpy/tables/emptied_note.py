@@ -14,18 +14,18 @@ if TYPE_CHECKING:
     from ycsbpy.tables.ownership import Inventory
     from ycsbpy.tables.table import Table
 
-__all__ = ["note_end_of_load", "note_end_of_run", "note_start_of_run"]
+__all__ = ["record_load_end", "record_run_end", "record_run_start"]
 
 _TEXT = json.dumps(Format("note of emptied tables", key="format").marker)
 _LOOK_S = 5.0
 
 
-async def note_start_of_run(table: Table) -> None:
+async def record_run_start(table: Table) -> None:
     """Record that this run may empty the tables. This is done in advance, because the run may be killed."""
     await table.write(EMPTIED, _TEXT)
 
 
-async def note_end_of_run(table: Table) -> None:
+async def record_run_end(table: Table) -> None:
     """Remove the "emptied" marker unless the tables are empty. Raises ``ClusterError`` or ``TimeoutError``."""
     if EMPTIED not in table.written or table.is_lost:
         return
@@ -36,9 +36,9 @@ async def note_end_of_run(table: Table) -> None:
             await table.write(EMPTIED, _TEXT)
 
 
-async def note_end_of_load(table: Table, inventory: Inventory) -> None:
-    if EMPTIED in table.notes:
+async def record_load_end(table: Table, inventory: Inventory) -> None:
+    if EMPTIED in table.metadata:
         await table.delete(EMPTIED)
-    note = await inventory.stored_note()
-    if note is not None and note.is_ready and note.was_left_empty != await table.is_empty():
-        await inventory.write(replace(note, was_left_empty=not note.was_left_empty))
+    created = await inventory.read_created_objects()
+    if created is not None and created.is_ready and created.was_left_empty != await table.is_empty():
+        await inventory.write(replace(created, was_left_empty=not created.was_left_empty))

@@ -111,18 +111,18 @@ async def on_remaining(
     records = wanted = records_of(workload)
     deleted = Deleted()
     if wanted and workload.native_source is not None:
-        noted = await deleted_records(driver, table, workload)
+        recorded = await deleted_records(driver, table, workload)
         if deletes(workload):
-            records, deleted = await _records_to_delete(driver, workload, noted, job.config), noted
-        elif noted and not _has_range(job.config):
-            records, deleted = await _records_after_deletes(driver, workload, noted), noted
+            records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
+        elif recorded and not _has_range(job.config):
+            records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
     gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
     if wanted and not gaps.count_outside(records):
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.doubt(), _gaps_line(gaps)))):
         report(make_problem(Kind.RECORDS_IN_DOUBT, doubt))
     lost = sum(map(known_gaps(workload).count_outside, deleted.kept(range(wanted.start, records.start))))
-    if lost and table is not None and table.keeps_notes:
+    if lost and table is not None and table.uses_metadata:
         text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
         is_allowed = may_miss(job, lost, lost + len(records))
         report(make_problem(Kind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
@@ -155,7 +155,7 @@ async def undeleted_records(
     Raises ``RunError`` if none is left.
     """
     workload = make_workload(config, 0)
-    if DROPPING in table.notes or not isinstance(workload, CoreWorkload) or not records_of(workload):
+    if DROPPING in table.metadata or not isinstance(workload, CoreWorkload) or not records_of(workload):
         return Undeleted([config])
     await read_gaps(driver, table, workload)
     wanted, deleted = records_of(workload), await deleted_records(driver, table, workload)

@@ -55,7 +55,7 @@ class _Rest(NamedTuple):
     numbering: Numbering
 
 
-class _Note(NamedTuple):
+class _InsertsEntry(NamedTuple):
     """One shard's metadata entry about unacknowledged inserts. ``end`` is one past the last acknowledged record."""
 
     shard: int
@@ -68,23 +68,23 @@ def _name_of(shard: int) -> str:
     return f"{INSERTS}-{shard}" if shard else INSERTS
 
 
-def _text_of(note: _Note) -> str:
+def _text_of(entry: _InsertsEntry) -> str:
     """Serialise a shard's entry as compact JSON.
 
     Each gap is a list: its distance from the previous gap, its length, and, if inexact, its maximum missing records.
     """
     gaps, previous_stop = [], 0
-    for gap in note.gaps.at_most(MOST_GAPS):
+    for gap in entry.gaps.at_most(MOST_GAPS):
         numbers = [gap.start - previous_stop, len(gap.records)]
         gaps.append(numbers if gap.is_exact else [*numbers, gap.most_missing])
         previous_stop = gap.stop
-    stored: dict[str, Any] = {**FORMAT.marker, "end": note.end, "gaps": gaps, "rest": None}
-    if note.rest is not None:
-        stored["rest"] = {**note.rest._asdict(), "numbering": note.rest.numbering._asdict()}
+    stored: dict[str, Any] = {**FORMAT.marker, "end": entry.end, "gaps": gaps, "rest": None}
+    if entry.rest is not None:
+        stored["rest"] = {**entry.rest._asdict(), "numbering": entry.rest.numbering._asdict()}
     return json.dumps(stored, separators=(",", ":"))
 
 
-def _parse(shard: int, stored: dict[str, Any]) -> _Note:
+def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
     gaps, stop = [], 0
     for distance, length, *most_missing in stored["gaps"]:
         start = stop + _parse_number(distance)
@@ -99,7 +99,7 @@ def _parse(shard: int, stored: dict[str, Any]) -> _Note:
         rest = _Rest(
             _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
         )
-    return _Note(shard, Gaps.of(gaps), _parse_number(stored["end"]), rest)
+    return _InsertsEntry(shard, Gaps.of(gaps), _parse_number(stored["end"]), rest)
 
 
 def _parse_number(value: object) -> int:
@@ -108,23 +108,23 @@ def _parse_number(value: object) -> int:
     return value
 
 
-def _notes_of(table: Table) -> list[_Note]:
-    notes = []
-    for name in table.notes:
-        if (found := _NAME.fullmatch(name)) and (stored := table.note(name, FORMAT)) is not None:
+def _read_entries(table: Table) -> list[_InsertsEntry]:
+    entries = []
+    for name in table.metadata:
+        if (found := _NAME.fullmatch(name)) and (stored := table.parse_entry(name, FORMAT)) is not None:
             with suppress(KeyError, TypeError, ValueError):
-                notes.append(_parse(int(found["shard"] or 0), stored))
-    return notes
+                entries.append(_parse(int(found["shard"] or 0), stored))
+    return entries
 
 
-def _gaps_of(notes: Iterable[_Note], workload: CoreWorkload, end: int) -> Gaps:
+def _gaps_of(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> Gaps:
     """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
     gaps: list[Gap] = []
-    for note in notes:
-        gaps += note.gaps
-        if note.rest is not None and note.rest.record < end:
-            is_exact = not note.rest.may_be_sent
-            gaps += (Gap.of(records, is_exact=is_exact) for records in _records_of_rest(note.rest, workload, end))
+    for entry in entries:
+        gaps += entry.gaps
+        if entry.rest is not None and entry.rest.record < end:
+            is_exact = not entry.rest.may_be_sent
+            gaps += (Gap.of(records, is_exact=is_exact) for records in _records_of_rest(entry.rest, workload, end))
     return Gaps.of(gaps).within(range(end))
 
 
@@ -146,7 +146,7 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
     ``loaded`` is the first record that runs inserted. If none of their records exists, another tool has reloaded the
     table, and the result is 0.
     """
-    end = max((note.end for note in _notes_of(table)), default=0)
+    end = max((entry.end for entry in _read_entries(table)), default=0)
     if end > loaded and await missing_share(driver, workload, range(loaded, end)) != 1:
         return end
     return 0
@@ -155,14 +155,14 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
 async def read_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
     """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
     begin_with_gaps(workload, Gaps(), 0)
-    if table is None or not (notes := _notes_of(table)):
+    if table is None or not (entries := _read_entries(table)):
         return
     loaded = 0 if table.manifest is None else table.manifest.all_records  # a load has filled the gaps below
     acknowledged_end = await end_of_inserts(driver, table, workload, loaded or records_of(workload).stop)
     end = MAX_COUNT
-    if rests := [note.rest.record for note in notes if note.rest is not None and note.rest.numbering.shards > 1]:
+    if rests := [entry.rest.record for entry in entries if entry.rest is not None and entry.rest.numbering.shards > 1]:
         end = await first_free(driver, workload, max(acknowledged_end, min(rests)))
-    begin_with_gaps(workload, _gaps_of(notes, workload, end).without(range(loaded)), acknowledged_end)
+    begin_with_gaps(workload, _gaps_of(entries, workload, end).without(range(loaded)), acknowledged_end)
 
 
 async def narrow_gaps(
@@ -207,7 +207,7 @@ def _append_record(gaps: list[Gap], number: int) -> None:
     gaps.append(gap)
 
 
-class _NoteWriter:
+class _InsertTracker:
     """Stores one shard's unacknowledged inserts in the metadata, together with those inherited from earlier runs."""
 
     def __init__(self, table: Table, workload: CoreWorkload, taken: Gaps, end: int) -> None:
@@ -215,7 +215,7 @@ class _NoteWriter:
         self._taken, self._end = taken, end
         self._name = _name_of(workload.settings.shard)
 
-    def _note(self, *, has_ended: bool) -> _Note:
+    def _build_entry(self, *, has_ended: bool) -> _InsertsEntry:
         results = self._results
         results.update()
         self._taken = results.without_rewritten(self._taken)
@@ -223,16 +223,18 @@ class _NoteWriter:
         rest = None
         if may_be_sent or results.numbering.shards > 1:
             rest = _Rest(results.settled, results.record_of(results.settled), may_be_sent, results.numbering)
-        return _Note(results.numbering.shard, self._taken | results.own_gaps(), max(self._end, results.end), rest)
+        return _InsertsEntry(
+            results.numbering.shard, self._taken | results.own_gaps(), max(self._end, results.end), rest
+        )
 
     async def renew(self) -> bool:
         """Update the metadata entry, and return whether the write succeeded."""
-        return not await self._table.write(self._name, _text_of(self._note(has_ended=False)))
+        return not await self._table.write(self._name, _text_of(self._build_entry(has_ended=False)))
 
     async def end(self) -> None:
-        note = self._note(has_ended=True)
-        if note.gaps or note.rest is not None:
-            await self._table.write(self._name, _text_of(note))
+        entry = self._build_entry(has_ended=True)
+        if entry.gaps or entry.rest is not None:
+            await self._table.write(self._name, _text_of(entry))
         else:
             await self._table.delete(self._name)
 
@@ -250,19 +252,19 @@ async def noting_inserts(
         job.command != "run"
         or not isinstance(workload, CoreWorkload)
         or not _has_inserts(workload)
-        or not table.keeps_notes
+        or not table.uses_metadata
     ):
         yield
         return
     numbering = insert_results(workload).numbering
-    taken = [note for note in _notes_of(table) if note.shard % numbering.shards == numbering.shard]
+    taken = [entry for entry in _read_entries(table) if entry.shard % numbering.shards == numbering.shard]
     end = numbering.firstinsert
     if taken and not job.settings.insert_from_found:
         with suppress(ClusterError):  # the run itself reports what is wrong with the database
             end = await first_free(driver, workload, end)
-    writer = _NoteWriter(table, workload, _gaps_of(taken, workload, end), end)
+    writer = _InsertTracker(table, workload, _gaps_of(taken, workload, end), end)
     if await writer.renew():
-        await table.delete(*(_name_of(note.shard) for note in taken if note.shard != numbering.shard))
+        await table.delete(*(_name_of(entry.shard) for entry in taken if entry.shard != numbering.shard))
     try:
         async with each_second(writer.renew):
             yield

@@ -19,7 +19,7 @@ from ycsbpy.tables.created_note import parse_object
 if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["Kept", "KeptNote", "Reason"]
+__all__ = ["Kept", "KeptObjectStore", "Reason"]
 
 FORMAT = Format("note of kept objects", key="format")
 _NAME = "kept"
@@ -44,7 +44,7 @@ class Reason(Enum):
 Kept = dict[DatabaseObject, Reason]
 
 
-class KeptNote:
+class KeptObjectStore:
     """Reads and writes the list of objects that dropping a scenario must keep."""
 
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:

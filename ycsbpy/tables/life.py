@@ -69,11 +69,11 @@ class Life:
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
-        if (catalog := catalog_of(driver, config, lambda: _known_notes(config))) is None:
+        if (catalog := catalog_of(driver, config, lambda: _known_entry_names(config))) is None:
             return None
-        keeps_notes = not config.boolean("ignoremanifest")
+        uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
-        return Table(driver, catalog, name, keeps_notes=keeps_notes, is_cached=is_cache(config))
+        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_cached=is_cache(config))
 
     async def complete_without_manifest(self, table: Table, config: Config) -> Config:
         """Fill in the properties that can be detected from a table without a manifest, such as its size."""
@@ -149,7 +149,7 @@ class Life:
         """Return a predicate that matches the workload's keys, or ``None`` if it writes ordinary numbered records."""
         return None
 
-    def drops_by_note(self, table: Table) -> bool:
+    def drops_recorded_objects(self, table: Table) -> bool:
         """Return whether a drop deletes the recorded list of created objects, instead of scanning the keys."""
         return False
 
@@ -162,7 +162,7 @@ class Life:
         return await table.catalog.drop(table.name, selection)
 
 
-def _known_notes(config: Config) -> list[str]:
+def _known_entry_names(config: Config) -> list[str]:
     """Return the predictable names of metadata entries, for drivers that cannot list them."""
     names = [DROPPING, DELETES]
     if config.integer("recordcount"):

@@ -144,7 +144,7 @@ class LoadCheck:
         if table.is_lost or expires(job.config, job.workload):
             return None
         disturbances = self._keeper.disturbances
-        is_disturbed = disturbances.servers_lost > 0 or disturbances.has_lost_notes
+        is_disturbed = disturbances.servers_lost > 0 or disturbances.has_lost_metadata
         if self._holes:
             self._holes.is_exact &= not self._why_unchecked
             text = f"{self._holes}; {self._remedy('writes what is missing')}"
@@ -174,4 +174,4 @@ class LoadCheck:
         return make_problem(Kind.LOAD_NOT_CHECKED, text, exit_code)
 
     def _remedy(self, what_resume_does: str) -> str:
-        return f"load --resume {what_resume_does}" if self._table.keeps_notes else "load the table again"
+        return f"load --resume {what_resume_does}" if self._table.uses_metadata else "load the table again"

@@ -62,10 +62,10 @@ class StepsKeeper(ProgressKeeper):
     def _advance(self) -> None:
         self._next = self._load.loaded_until()
 
-    def _first_of_note(self, parts: dict[str, Part | None]) -> int:
+    def _checkpoint_start(self, parts: dict[str, Part | None]) -> int:
         return 0
 
-    def _more_of_note(self) -> dict[str, Any]:
+    def _extra_fields(self) -> dict[str, Any]:
         return {"steps": _counts(self._load.config), "after": self._load.config.after_load_names}
 
 
@@ -84,13 +84,13 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
     for name, part in parts.items():
         if was_extended and part.next == part.end:  # a later load has added records to this complete one
             continue
-        noted = (table.note(name, FORMAT) or {}).get("steps")
-        if noted is None and (not config.has_order or part.recordcount == counts[0][1]):
+        stored = (table.parse_entry(name, FORMAT) or {}).get("steps")
+        if stored is None and (not config.has_order or part.recordcount == counts[0][1]):
             continue
-        if noted != counts or not config.has_order:
+        if stored != counts or not config.has_order:
             raise UsageError(
                 f"--resume: the load of {table} has begun with other steps or counts than the scenario has now "
-                f"({printable(str(noted or part.recordcount), 300)}); {how_to_start_anew(table)}"
+                f"({printable(str(stored or part.recordcount), 300)}); {how_to_start_anew(table)}"
             )
 
 
@@ -103,13 +103,13 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
     now = _counts(cast("LoadConfig", as_loaded))
     end = max(part.recordcount for part in parts)
-    noted = _noted_steps(table)
-    if not noted or (len(noted) == 1 and not config.has_order and now[0][1] == end):  # a later load has added records
-        noted = [["", end]]
-    then = {str(step[0]): step[1] for step in noted}
+    stored = _stored_steps(table)
+    if not stored or (len(stored) == 1 and not config.has_order and now[0][1] == end):  # a later load has added records
+        stored = [["", end]]
+    then = {str(step[0]): step[1] for step in stored}
     renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]
     advice = how_to_start_anew(table)
-    if list(then) == [""] or noted == now:
+    if list(then) == [""] or stored == now:
         advice = "load --resume continues it"
     for name, count in now:
         loaded = then[str(name)] if name in then else renamed.pop(0) if renamed else 0
@@ -122,16 +122,16 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
     return ""
 
 
-def _noted_steps(table: Table) -> list[Any] | None:
+def _stored_steps(table: Table) -> list[Any] | None:
     """Return the step names and counts from the checkpoint, or ``None`` if it lists no steps."""
-    notes = (table.note(name, FORMAT) or {} for name in table.notes if name.startswith(PREFIX))
-    return next((note["steps"] for note in notes if "steps" in note), None)
+    checkpoints = (table.parse_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(PREFIX))
+    return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
 
 
 def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
     """Describe where an unfinished multi-step load stopped, or return an empty string. Its partial data are
     unusable."""
-    steps, number = _noted_steps(table), first_missing(parts, 0)
+    steps, number = _stored_steps(table), first_missing(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
     place = "before the end of after_load"

@@ -49,8 +49,8 @@ def stored_parts(table: Table, config: Config, loaded_with: Mapping[str, str] | 
     The value is ``None`` for a load with another record format, and for a version 1 checkpoint with other properties.
     Raises ``NotSupportedError`` for a newer version.
     """
-    notes = {name: text for name, text in table.notes.items() if name.startswith(PREFIX)}
-    return {name: _parse_part(config, name, text, loaded_with) for name, text in notes.items()}
+    entries = {name: text for name, text in table.metadata.items() if name.startswith(PREFIX)}
+    return {name: _parse_part(config, name, text, loaded_with) for name, text in entries.items()}
 
 
 def _parse_part(config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None) -> Part | None:
@@ -76,7 +76,7 @@ def _parse_part(config: Config, name: str, text: str, loaded_with: Mapping[str, 
 
 def stored_suspects(table: Table, names: Iterable[str]) -> Suspects:
     """Return the record ranges that the named checkpoints mark as possibly lost."""
-    return sum((Suspects.of_note(table.note(name, FORMAT) or {}) for name in names), Suspects())
+    return sum((Suspects.from_checkpoint(table.parse_entry(name, FORMAT) or {}) for name in names), Suspects())
 
 
 def suspects_of_resume(table: Table, config: Config, start: int) -> Suspects:
@@ -122,7 +122,7 @@ class ProgressKeeper(Silent):
     def is_in_doubt(self) -> bool:
         """Whether a possible failover may have lost acknowledged records that cannot be verified."""
         disturbances = self.disturbances
-        if not self.needs_quiet or not (disturbances.servers_lost or disturbances.has_lost_notes):
+        if not self.needs_quiet or not (disturbances.servers_lost or disturbances.has_lost_metadata):
             return False
         return bool(self.earlier) or any(place.stop > self.part.first + 1 for place in disturbances.suspects.places)
 
@@ -134,7 +134,7 @@ class ProgressKeeper(Silent):
             self.earlier = range(_first_written([each for each in parts.values() if each], part.first), part.first)
         if self.earlier and old is not None and old.of_schema is None:  # the values of its schema are not known
             new = replace(new, properties=new.of_records, of_schema=None)
-        outdated = [name for name in (DROPPING, DELETES) if name in table.notes and not self.earlier]
+        outdated = [name for name in (DROPPING, DELETES) if name in table.metadata and not self.earlier]
         if DROPPING in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
         shapes = (new.shape, as_in_releases(new.shape))
@@ -151,7 +151,7 @@ class ProgressKeeper(Silent):
         await table.delete(*outdated)
         if reason := await self._write_despite_outage(MANIFEST_ENTRY, new.text(), say):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
-        self._first = self._first_of_note(parts)
+        self._first = self._checkpoint_start(parts)
         if not self.earlier:
             self.disturbances.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)
         elif table.load is not None and not new.is_scenario:  # which means that the holes will be searched
@@ -163,7 +163,7 @@ class ProgressKeeper(Silent):
                 f"{loaded:,}, and all with -p recordcount={new.all_records}"
             )
 
-    def _first_of_note(self, parts: dict[str, Part | None]) -> int:
+    def _checkpoint_start(self, parts: dict[str, Part | None]) -> int:
         """Return the start of the contiguous loaded range that this command extends."""
         part = self.part
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
@@ -172,7 +172,7 @@ class ProgressKeeper(Silent):
             firsts.append(own.first)
         return min([part.first, *firsts])
 
-    def _more_of_note(self) -> dict[str, Any]:
+    def _extra_fields(self) -> dict[str, Any]:
         return {}
 
     async def _is_shared(self, old: Manifest | None, new: Manifest) -> bool:
@@ -203,7 +203,7 @@ class ProgressKeeper(Silent):
 
     async def ensure_stored(self, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Write the last checkpoint again if an outage has kept it from being stored."""
-        text = await self._note()
+        text = await self._build_checkpoint()
         is_outdated = self._table.known.get(self._name, text) != text
         if is_outdated and (reason := await self._write_despite_outage(self._name, text, say)):
             warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
@@ -245,18 +245,18 @@ class ProgressKeeper(Silent):
                 await self._write()
 
     async def _write(self) -> None:
-        await self._table.write(self._name, await self._note())
+        await self._table.write(self._name, await self._build_checkpoint())
 
-    async def _note(self) -> str:
+    async def _build_checkpoint(self) -> str:
         part = self.part._replace(first=self._first, next=self._next)
         if (end := self._first if self.is_in_doubt else self._proven_until) is not None:
             part = part._replace(next=min(part.next, end))
             await self._forget_progress_beyond(end)
         suspects = self.disturbances.suspects.before(part.next)  # --resume writes the later records anyway
-        note = {**FORMAT.marker, **part._asdict(), **suspects.for_note(), **self._more_of_note()}
+        checkpoint = {**FORMAT.marker, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
         if self.needs_quiet and self._is_exact and end is None:
-            note["exact"] = True
-        return json.dumps(note)
+            checkpoint["exact"] = True
+        return json.dumps(checkpoint)
 
     async def _forget_progress_beyond(self, record: int) -> None:
         """Delete this load's checkpoints from other shards or earlier commands that are ahead of ``record``."""

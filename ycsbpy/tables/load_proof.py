@@ -129,7 +129,7 @@ def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: i
         parts = {name: part for name, part in parts.items() if part.shards != own.shards or part.shard == own.shard}
     furthest = {name: part for name, part in parts.items() if part.next >= start}
     for name, part in furthest.items():
-        is_exact = part.next == part.end or (table.note(name, FORMAT) or {}).get("exact")
+        is_exact = part.next == part.end or (table.parse_entry(name, FORMAT) or {}).get("exact")
         if part.next > start or not is_exact:
             return False
     return bool(furthest)

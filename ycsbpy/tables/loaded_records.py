@@ -53,7 +53,7 @@ async def check_records(
         async with asyncio.timeout(_WITHIN_S):
             if table is not None:
                 await _check_state(job, report, driver, table, records)
-                if is_cache(job.config) and table.keeps_notes and table.manifest is None:
+                if is_cache(job.config) and table.uses_metadata and table.manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
                         make_problem(
@@ -82,7 +82,7 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
 
     Other shards check only the metadata, because the first shard may be resetting the tables.
     """
-    looks_at_tables = table.keeps_notes and job.settings.shard.index == 0
+    looks_at_tables = table.uses_metadata and job.settings.shard.index == 0
     if looks_at_tables and (changes := life_of(job.workload).schema_changes(table)):
         report(make_problem(Kind.SCHEMA_CHANGED, changes))
     state = await state_of(table, job.config, records, looks_at_tables=looks_at_tables)
@@ -104,7 +104,7 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
         if state.condition is Condition.INCOMPLETE:
             await _check_incomplete(job, report, driver, state, records)
         await _check_holes(job, report, driver, table, records)
-    elif job.workload.needs_load and table.keeps_notes:
+    elif job.workload.needs_load and table.uses_metadata:
         await _check_never_loaded(job, report, table)
     else:
         await _check_profile(job, report, driver, records)
@@ -136,9 +136,9 @@ async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, t
     if job.existing_data or is_cache(job.config) or deletes(job.workload):
         return
     names = [name for name, part in stored_parts(table, job.config).items() if part is not None]
-    noted = [place.start for place in stored_suspects(table, names).places if place.start in records]
+    suspects = [place.start for place in stored_suspects(table, names).places if place.start in records]
     with suppress(NotSupportedError):  # the workload does not number its records
-        if not all(await exist(driver, job.workload, noted)):
+        if not all(await exist(driver, job.workload, suspects)):
             text = f"the database has lost records of {table} during its load; load --resume writes them"
             report(make_problem(Kind.LOAD_UNFINISHED, text))
 
@@ -151,7 +151,7 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
     await check_not_dropped(table)
     if config.integer("recordcount"):
         wanted = Part.of(config)
-        state = await state_of(table, config, range(wanted.first, wanted.end), looks_at_tables=table.keeps_notes)
+        state = await state_of(table, config, range(wanted.first, wanted.end), looks_at_tables=table.uses_metadata)
         if state.condition in (Condition.LOST, Condition.INCOMPLETE):
             raise DataIntegrityError(state.reason)
 

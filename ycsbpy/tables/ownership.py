@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import GUARD, Purpose, Rights, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.tables.created_note import CreatedNote, Stage
+from ycsbpy.tables.created_note import CreatedObjects, Stage
 from ycsbpy.tables.description import CREATED, MANIFEST_ENTRY, Manifest
-from ycsbpy.tables.kept_note import KeptNote, Reason
-from ycsbpy.tables.released_notes import implied_note, narrowed
+from ycsbpy.tables.kept_note import KeptObjectStore, Reason
+from ycsbpy.tables.released_notes import infer_created_objects, narrowed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -36,9 +36,9 @@ __all__ = ["Inventory", "Ownership", "guarded", "listed"]
 class Ownership:
     """A comparison of the tables that a scenario is recorded to have created with those that exist now."""
 
-    note: CreatedNote
+    created: CreatedObjects
     """The recorded objects, without those that an earlier release listed wrongly; empty if nothing is recorded."""
-    stored: CreatedNote | None
+    stored: CreatedObjects | None
     disowned: Kept
     """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
     has_manifest: bool
@@ -57,7 +57,7 @@ class Ownership:
         return [name for name in self.present if name not in ours]
 
     @property
-    def has_note(self) -> bool:
+    def has_metadata(self) -> bool:
         return self.stored is not None
 
     @property
@@ -70,104 +70,106 @@ class Inventory:
     """Reads and writes the metadata about a scenario's objects, and compares it with the database."""
 
     def __init__(
-        self, catalog: Catalog, own: OwnTables, table: str, workload: ScenarioWorkload, *, keeps_notes: bool
+        self, catalog: Catalog, own: OwnTables, table: str, workload: ScenarioWorkload, *, uses_metadata: bool
     ) -> None:
         self.catalog, self.own, self.table, self.workload = catalog, own, table, workload
         self.names, self.scenario = workload.tables, workload.scenario
-        self.keeps_notes = keeps_notes
-        self.kept_note = KeptNote(catalog, table, self.scenario.name, may_write=keeps_notes and own.has_objects)
+        self.uses_metadata = uses_metadata
+        self.kept_store = KeptObjectStore(
+            catalog, table, self.scenario.name, may_write=uses_metadata and own.has_objects
+        )
         self.absent: set[str] = set()
         """The tables that did not exist when a run without a load began."""
         self._serials_before_run: Collection[str] = ()
-        self._last_note = ""
+        self._last_entry = ""
         """The serialised list of created objects, as this command last read or wrote it."""
-        self._unstored: CreatedNote | None = None
+        self._unstored: CreatedObjects | None = None
         """The list of created objects with ``--ignore-manifest``, when it is kept only in memory."""
 
     # -- the list of created objects
 
-    async def notes(self) -> dict[str, str]:
-        notes = await self.catalog.notes(self.table)
-        self._last_note = notes.get(CREATED, self._last_note)
-        return notes
+    async def read_metadata(self) -> dict[str, str]:
+        metadata = await self.catalog.notes(self.table)
+        self._last_entry = metadata.get(CREATED, self._last_entry)
+        return metadata
 
-    async def stored_note(self) -> CreatedNote | None:
-        return CreatedNote.parse((await self.notes()).get(CREATED, ""), self.table)
+    async def read_created_objects(self) -> CreatedObjects | None:
+        return CreatedObjects.parse((await self.read_metadata()).get(CREATED, ""), self.table)
 
-    async def write(self, note: CreatedNote) -> None:
-        if self.keeps_notes:
-            self._last_note = note.text()
-            await self.catalog.write_note(self.table, CREATED, self._last_note)
+    async def write(self, created: CreatedObjects) -> None:
+        if self.uses_metadata:
+            self._last_entry = created.text()
+            await self.catalog.write_note(self.table, CREATED, self._last_entry)
         else:
-            self._unstored = note
+            self._unstored = created
 
-    async def restore_note(self) -> None:
+    async def restore_created_objects(self) -> None:
         """Rewrite the list of created objects if the database has lost it, as Redis does on a restart.
 
         Data written since the loss can then be dropped, and the next load replaces it.
         """
-        if not self._last_note or CREATED in await self.notes():
+        if not self._last_entry or CREATED in await self.read_metadata():
             return
-        state = await self._ownership_by(CreatedNote.parse(self._last_note, self.table), "")
+        state = await self._ownership_by(CreatedObjects.parse(self._last_entry, self.table), "")
         if state.ours:
-            await self.write(replace(state.note, stage=Stage.NONE))
+            await self.write(replace(state.created, stage=Stage.NONE))
 
     # -- ownership
 
     async def ownership(self) -> Ownership:
-        notes, table = await self.notes(), self.table
-        manifest = Manifest.parse(notes.get(MANIFEST_ENTRY, ""), table)
+        metadata, table = await self.read_metadata(), self.table
+        manifest = Manifest.parse(metadata.get(MANIFEST_ENTRY, ""), table)
         if manifest is not None and not manifest.is_scenario:
             raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
-        stored = self._unstored or CreatedNote.parse(notes.get(CREATED, ""), table)
-        return await self._ownership_by(stored, notes[MANIFEST_ENTRY] if manifest else "")
+        stored = self._unstored or CreatedObjects.parse(metadata.get(CREATED, ""), table)
+        return await self._ownership_by(stored, metadata[MANIFEST_ENTRY] if manifest else "")
 
-    async def _ownership_by(self, stored: CreatedNote | None, manifest: str) -> Ownership:
-        note = stored or CreatedNote()
+    async def _ownership_by(self, stored: CreatedObjects | None, manifest: str) -> Ownership:
+        created = stored or CreatedObjects()
         disowned: Kept = {}
         if stored is None and manifest:
-            note = implied_note(manifest, self.scenario)
-        elif note.checksums is None:
-            note, disowned = await narrowed(note, self.own, self.scenario)
-        present = await self.own.identities(list(dict.fromkeys([*self.names, *note.planned_tables])))
+            created = infer_created_objects(manifest, self.scenario)
+        elif created.checksums is None:
+            created, disowned = await narrowed(created, self.own, self.scenario)
+        present = await self.own.identities(list(dict.fromkeys([*self.names, *created.planned_tables])))
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
-            others = await self.own.identities([name for name in note.tables if name not in self.names])
-            present |= {name: others[name] for name in await self.own.proven(note.tables, others)}
-        unnamed = {each.identity for each in note.objects}  # tables= may name them only now
-        noted = {**{name: identity for name, identity in present.items() if identity in unnamed}, **note.tables}
-        missing = [name for name in self.names if name not in present and noted.get(name) != ""]
-        ours = await self.own.proven(noted, present)
-        return Ownership(note, stored, disowned, bool(manifest), present, ours, missing)
+            others = await self.own.identities([name for name in created.tables if name not in self.names])
+            present |= {name: others[name] for name in await self.own.proven(created.tables, others)}
+        unnamed = {each.identity for each in created.objects}  # tables= may name them only now
+        recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
+        missing = [name for name in self.names if name not in present and recorded.get(name) != ""]
+        ours = await self.own.proven(recorded, present)
+        return Ownership(created, stored, disowned, bool(manifest), present, ours, missing)
 
-    async def checked_objects(self, state: Ownership) -> tuple[CreatedNote, Kept]:
+    async def checked_objects(self, state: Ownership) -> tuple[CreatedObjects, Kept]:
         """Verify the recorded objects against the database. Return those still owned, and those that a drop must
         keep."""
         own = self.own
         if not own.has_objects:
-            return state.note, {}
-        proven = await own.proven_objects(state.note.objects)
+            return state.created, {}
+        proven = await own.proven_objects(state.created.objects)
         owned = {each.reference for each in proven}
-        entries = {each: Reason.REPLACED for each in state.note.objects if each.reference not in owned}
-        entries |= await self.kept_note.read() | state.disowned
+        entries = {each: Reason.REPLACED for each in state.created.objects if each.reference not in owned}
+        entries |= await self.kept_store.read() | state.disowned
         kept: Kept = {}
         for reason in Reason:
             objects = [each for each in entries if entries[each] is reason]
             has_identity = reason not in (Reason.REPLACED, Reason.INTERRUPTED)
             find = own.proven_objects if has_identity else own.objects_named_like
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
-        return replace(state.note, objects=tuple(proven)), kept
+        return replace(state.created, objects=tuple(proven)), kept
 
     def rights(self, purpose: Purpose, state: Ownership, kept: Kept, say: Callable[[str], None]) -> Rights:
         replaceable = [each for each, reason in kept.items() if reason.allows(purpose)]
-        note = state.note
-        rights = Rights(purpose, self.names, state.ours, note.objects, replaceable, say, is_ready=note.is_ready)
+        created = state.created
+        rights = Rights(purpose, self.names, state.ours, created.objects, replaceable, say, is_ready=created.is_ready)
         if purpose is not Purpose.SCHEMA:
-            rights.mistaken = set(note.mistaken)
+            rights.mistaken = set(created.mistaken)
         return rights
 
     async def foreign_serials(self, state: Ownership) -> set[str]:
         """Return the database's internal ids of the user's tables. A rename does not change these ids."""
-        identities = [*(state.present[name] for name in state.ours), *(each.identity for each in state.note.objects)]
+        identities = [*(state.present[name] for name in state.ours), *(each.identity for each in state.created.objects)]
         return await self.own.serials() - {"", *map(self.own.serial_of, identities)}
 
     async def without_renamed(self, names: Sequence[str], foreign_serials: Collection[str]) -> list[str]:
@@ -178,7 +180,7 @@ class Inventory:
     # -- for a run without a load, such as that of a cache
 
     async def watch_absent_tables(self) -> None:
-        if self.keeps_notes and self.names:
+        if self.uses_metadata and self.names:
             state = await self.ownership()
             if absent := set(self.names) - state.present.keys():
                 self._serials_before_run = await self.foreign_serials(state)
@@ -188,20 +190,20 @@ class Inventory:
         """Record the tables created since ``watch_absent_tables`` as owned, so that they can be dropped."""
         names = list(await self.own.identities(sorted(self.absent)))
         if appeared := await self.own.claim(await self.without_renamed(names, self._serials_before_run)):
-            note = (await self.ownership()).note
-            await self.write(replace(note, tables={**note.tables, **appeared}, stage=Stage.READY))
+            created = (await self.ownership()).created
+            await self.write(replace(created, tables={**created.tables, **appeared}, stage=Stage.READY))
 
     # -- messages
 
     async def why_foreign(self, state: Ownership) -> str:
         """Return a message that explains why some existing tables do not count as the scenario's."""
         names = self.names_text(state.foreign)
-        if state.note.stage is Stage.BEGUN:
+        if state.created.stage is Stage.BEGUN:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
         if other := await self._other_owner(state):
             return f"a load or a sweep with --table {other} has created {names}"
         reason = f"according to the metadata, this scenario's load has not created {names}"
-        if state.note.tables.keys() & state.foreign:
+        if state.created.tables.keys() & state.foreign:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
         if state.stored is not None and state.stored.tables.keys() & state.foreign:
             return f"before_run may have renamed a table of yours to {names}"
@@ -222,9 +224,9 @@ class Inventory:
         """Return the ``--table`` value of another load that owns the conflicting tables, or an empty string."""
         foreign = {name: state.present[name] for name in state.foreign}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
-            for other, text in (await self.own.other_notes(self.table, CREATED)).items():
-                note = CreatedNote.parse(text, other)
-                if note is not None and len(await self.own.proven(note.tables, foreign)) == len(foreign):
+            for other, text in (await self.own.metadata_of_other_tables(self.table, CREATED)).items():
+                created = CreatedObjects.parse(text, other)
+                if created is not None and len(await self.own.proven(created.tables, foreign)) == len(foreign):
                     return printable(other)
         return ""
 

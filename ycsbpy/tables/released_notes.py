@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.source_texts import texts_of
-from ycsbpy.tables.created_note import CreatedNote, Stage
+from ycsbpy.tables.created_note import CreatedObjects, Stage
 from ycsbpy.tables.kept_note import Reason
 
 if TYPE_CHECKING:
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.kept_note import Kept
 
-__all__ = ["implied_note", "narrowed", "unlisted_objects"]
+__all__ = ["infer_created_objects", "narrowed", "unlisted_objects"]
 
 _WITHOUT_LISTS = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
-def implied_note(manifest: str, scenario: Scenario) -> CreatedNote:
+def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     """Infer the list of created objects for a load that stored only a manifest.
 
     Before 0.6.0, that was true of every load without ``tables=``.
@@ -35,25 +35,25 @@ def implied_note(manifest: str, scenario: Scenario) -> CreatedNote:
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_WITHOUT_LISTS)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
-        return CreatedNote(stage=Stage.READY, lacks_objects=True, sent=None)
-    return CreatedNote(stage=Stage.READY)
+        return CreatedObjects(stage=Stage.READY, lacks_objects=True, sent=None)
+    return CreatedObjects(stage=Stage.READY)
 
 
-async def narrowed(note: CreatedNote, own: OwnTables, scenario: Scenario) -> tuple[CreatedNote, Kept]:
+async def narrowed(created_objects: CreatedObjects, own: OwnTables, scenario: Scenario) -> tuple[CreatedObjects, Kept]:
     """Split a pre-0.7.0 list of created objects into those that the scenario owns and those to keep.
 
     Objects that ``before_run`` may have created or renamed are kept. That function may since have been removed, so a
     table stays owned only if the load's statements create it.
     """
-    note = replace(note, checksums={})
-    if not (note.objects or scenario._resets):
-        return note, {}
+    created_objects = replace(created_objects, checksums={})
+    if not (created_objects.objects or scenario._resets):
+        return created_objects, {}
     load_texts, run_texts = _load_texts(scenario), texts_of(scenario._resets)
     of_load = _references((await own.definitions_in(load_texts)).created)
     of_run = _references((await own.definitions_in(run_texts)).created)
     renamed = (await own.definitions_in([*load_texts, *run_texts])).renamed if run_texts else ()
     kept: Kept = {}
-    for each in note.objects:
+    for each in created_objects.objects:
         if each.reference in _references(renamed):
             kept[each] = Reason.DOUBTFUL
         elif each.reference in of_run:
@@ -62,9 +62,13 @@ async def narrowed(note: CreatedNote, own: OwnTables, scenario: Scenario) -> tup
             kept[each] = Reason.DOUBTFUL
     doubtful = {own.lasting_identity(each.identity) for each in renamed}
     tables = {
-        name: identity for name, identity in note.tables.items() if own.lasting_identity(identity) not in doubtful
+        name: identity
+        for name, identity in created_objects.tables.items()
+        if own.lasting_identity(identity) not in doubtful
     }
-    return replace(note, tables=tables, objects=tuple(each for each in note.objects if each not in kept)), kept
+    return replace(
+        created_objects, tables=tables, objects=tuple(each for each in created_objects.objects if each not in kept)
+    ), kept
 
 
 async def unlisted_objects(own: OwnTables, scenario: Scenario) -> Kept:

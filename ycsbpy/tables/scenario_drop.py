@@ -16,7 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import Purpose
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_steps
-from ycsbpy.tables.created_note import CreatedNote, Stage
+from ycsbpy.tables.created_note import CreatedObjects, Stage
 from ycsbpy.tables.kept_note import Reason
 from ycsbpy.tables.ownership import guarded, listed
 from ycsbpy.tables.released_notes import unlisted_objects
@@ -40,7 +40,7 @@ class ScenarioDrop:
         """Set ``has_keys`` if the scenario may also have a table for its key-value calls."""
         self._inventory, self._own, self._driver, self._has_keys = inventory, inventory.own, driver, has_keys
         self._has_before_drop = bool(inventory.scenario._drop_steps)  # noqa: SLF001  hidden from users
-        self._remainder = CreatedNote()
+        self._remainder = CreatedObjects()
         """The owned objects that the drop has not deleted."""
         self._taken_by_before_drop: Collection[str | DatabaseObject] = ()
         """The owned tables and objects that ``before_drop`` has renamed or removed."""
@@ -49,7 +49,7 @@ class ScenarioDrop:
         """Return a prompt that lists what would be deleted and kept. Raises ``UsageError`` if the drop is not
         allowed."""
         state, kept = await self._plan(await self._droppable())
-        doomed = self._by_kind([*await self._key_table(), *state.ours], state.note.objects)
+        doomed = self._by_kind([*await self._key_table(), *state.ours], state.created.objects)
         if self._calls_before_drop(state):
             doomed.append("whatever before_drop removes")
         place = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
@@ -62,9 +62,9 @@ class ScenarioDrop:
 
     async def drop(self, selection: Selection) -> Sequence[str]:
         """Drop the scenario's objects, and return the lines to print. Even ``--all-keys`` drops no other object."""
-        noted = await self._droppable()
-        state, kept = await self._plan(noted)
-        not_found = await self._not_found(noted, [*state.note.objects, *kept])
+        recorded = await self._droppable()
+        state, kept = await self._plan(recorded)
+        not_found = await self._not_found(recorded, [*state.created.objects, *kept])
         try:
             self._remainder, kept = await self._delete(state, kept, selection.say, is_requested=True)
         except ClusterError as error:
@@ -77,29 +77,29 @@ class ScenarioDrop:
         shared, taken = self._remainder.objects, self._taken_by_before_drop
         dropped = self._by_kind(
             [name for name in (*key_table, *state.ours) if name not in taken],
-            [each for each in state.note.objects if each not in shared and each not in taken],
+            [each for each in state.created.objects if each not in shared and each not in taken],
         )
         lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
         renamed = self._by_kind(
-            [name for name in state.ours if name in taken], [each for each in state.note.objects if each in taken]
+            [name for name in state.ours if name in taken], [each for each in state.created.objects if each in taken]
         )
         lines += [f"before_drop has renamed or removed {text}" for text in renamed]
         lines += [f"kept {text}" for text in await self._staying(state, kept)]
         lines += [f"kept {text}, which others use" for text in self._by_kind([], shared)]
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
-    async def note_remainder(self) -> None:
+    async def record_remaining_objects(self) -> None:
         """Record the owned objects that survived the drop. Call this after the old metadata has been deleted."""
-        if self._remainder != CreatedNote():
+        if self._remainder != CreatedObjects():
             await self._inventory.write(self._remainder)
 
-    async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedNote, Kept]:
+    async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedObjects, Kept]:
         """Drop the empty tables of an earlier load, before the schema is recreated.
 
         Return the remaining owned objects and the kept objects. Raises ``UsageError`` if a table has rows.
         """
         state, kept = await self._plan(state)
-        if state.note.lacks_objects:  # only a drop that the user has asked for lets the schema replace such a table
+        if state.created.lacks_objects:  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {each: Reason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is Reason.UNLISTED}
         return await self._delete(state, kept, say, is_requested=False)
 
@@ -108,7 +108,7 @@ class ScenarioDrop:
         await self._check_no_rows(*await self._plan(state))
 
     async def _check_no_rows(self, state: Ownership, kept: Kept) -> None:
-        objects = list(state.note.objects)
+        objects = list(state.created.objects)
         if self._calls_before_drop(state):
             objects += [each for each, reason in kept.items() if reason.allows(Purpose.BEFORE_DROP)]
         names = [*state.ours, *(each.reference for each in objects if each.kind in ("table", "materialized view"))]
@@ -126,25 +126,27 @@ class ScenarioDrop:
 
     async def _plan(self, state: Ownership) -> tuple[Ownership, Kept]:
         """Divide the objects into those to delete (as an ``Ownership``) and those to keep."""
-        note, kept = await self._inventory.checked_objects(state)
-        if note.lacks_objects and (note.is_ready or state.ours):
+        created, kept = await self._inventory.checked_objects(state)
+        if created.lacks_objects and (created.is_ready or state.ours):
             kept = await unlisted_objects(self._own, self._inventory.scenario) | kept
         of_before_run = [each for each in kept if kept[each] is Reason.BEFORE_RUN]
-        views = await self._own.dependent_views(of_before_run, state.ours, note.objects)
-        note = replace(note, objects=(*note.objects, *views))  # like an index, such a view has no data of its own
-        tables = (await self._own.identities(list(note.tables))).values() if kept else ()
+        views = await self._own.dependent_views(of_before_run, state.ours, created.objects)
+        created = replace(
+            created, objects=(*created.objects, *views)
+        )  # like an index, such a view has no data of its own
+        tables = (await self._own.identities(list(created.tables))).values() if kept else ()
         kept = {
-            each: reason for each, reason in kept.items() if each.identity not in tables and each not in note.objects
+            each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
-        return replace(state, note=note), kept
+        return replace(state, created=created), kept
 
     async def _delete(
         self, state: Ownership, kept: Kept, say: Callable[[str], None], *, is_requested: bool
-    ) -> tuple[CreatedNote, Kept]:
+    ) -> tuple[CreatedObjects, Kept]:
         inventory, own = self._inventory, self._own
         if not is_requested:
             await self._check_no_rows(state, kept)
-            await inventory.write(replace(state.stored or state.note, stage=Stage.NONE))
+            await inventory.write(replace(state.stored or state.created, stage=Stage.NONE))
         if self._calls_before_drop(state):
             rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, say)
             rights.is_trusted = not self._checks_before_drop(state)
@@ -152,30 +154,30 @@ class ScenarioDrop:
                 drop_proven = partial(self._drop_after_steps, state, say)
                 await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, say)
         else:
-            await own.drop(state.ours, state.note.objects, say, at_once=True)
+            await own.drop(state.ours, state.created.objects, say, at_once=True)
         await own.clear_load_log(inventory.table)
         existing = {each.reference for each in await own.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
-        await inventory.kept_note.write(kept)
-        tables = {name: state.note.tables[name] for name in await self._unnamed_tables(state)}
-        return CreatedNote(tables, tuple(await own.proven_objects(state.note.objects))), kept
+        await inventory.kept_store.write(kept)
+        tables = {name: state.created.tables[name] for name in await self._unnamed_tables(state)}
+        return CreatedObjects(tables, tuple(await own.proven_objects(state.created.objects))), kept
 
     async def _drop_after_steps(self, state: Ownership, say: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         own, lasting = self._own, self._own.lasting_identity
         present = await own.identities(state.ours)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
-        objects = await own.proven_objects(state.note.objects)
+        objects = await own.proven_objects(state.created.objects)
         if self._checks_before_drop(state):
             references = {each.reference for each in objects}
-            gone = (each for each in state.note.objects if each.reference not in references)
+            gone = (each for each in state.created.objects if each.reference not in references)
             self._taken_by_before_drop = [*set(state.ours).difference(tables), *gone]
         await own.drop(tables, objects, say, at_once=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
         """Return whether the statements of ``before_drop`` can be validated, which needs a list of all owned
         objects."""
-        return self._own.has_objects and self._inventory.workload.needs_load and not state.note.lacks_objects
+        return self._own.has_objects and self._inventory.workload.needs_load and not state.created.lacks_objects
 
     def _calls_before_drop(self, state: Ownership) -> bool:
         """Return whether to call ``before_drop``.
@@ -185,8 +187,8 @@ class ScenarioDrop:
         """
         if not self._has_before_drop:
             return False
-        leaves_no_note = not (self._inventory.names or self._inventory.workload.needs_load)
-        return state.note.is_ready or leaves_no_note or (state.has_note and self._checks_before_drop(state))
+        leaves_no_metadata = not (self._inventory.names or self._inventory.workload.needs_load)
+        return state.created.is_ready or leaves_no_metadata or (state.has_metadata and self._checks_before_drop(state))
 
     async def _key_table(self) -> list[str]:
         table = self._inventory.table
@@ -194,16 +196,16 @@ class ScenarioDrop:
 
     async def _unnamed_tables(self, state: Ownership) -> dict[str, str]:
         """Return the current identities of the loaded tables that ``tables=`` no longer declares."""
-        return await self._own.identities([name for name in state.note.tables if name not in state.present])
+        return await self._own.identities([name for name in state.created.tables if name not in state.present])
 
     # -- messages
 
     async def _staying(self, state: Ownership, kept: Kept) -> list[str]:
         """Describe the objects that the drop keeps, with reasons. Indexes and triggers are implied by their table."""
         unnamed = await self._unnamed_tables(state)
-        proven = await self._own.proven(state.note.tables, unnamed)
+        proven = await self._own.proven(state.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._by_kind(proven, [])]
-        parents = {*state.ours, *(each.name for each in (*state.note.objects, *kept))}
+        parents = {*state.ours, *(each.name for each in (*state.created.objects, *kept))}
         for reason in Reason:
             tables = [name for name in unnamed if name not in proven and reason is Reason.REPLACED]
             objects = [each for each in kept if kept[each] is reason and not (each.table and each.table in parents)]
@@ -213,16 +215,19 @@ class ScenarioDrop:
     async def _not_found(self, state: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
         """Describe the recorded objects that no longer exist. Key prefixes are skipped, as they may just be empty."""
         present = {*state.present, *await self._unnamed_tables(state), *(each.reference for each in existing)}
-        tables = [name for name, identity in state.note.tables.items() if identity and name not in present]
-        return self._by_kind(tables, [each for each in state.note.objects if each.reference not in present])
+        tables = [name for name, identity in state.created.tables.items() if identity and name not in present]
+        return self._by_kind(tables, [each for each in state.created.objects if each.reference not in present])
 
     async def _gone(self, state: Ownership) -> list[str]:
         """Return the names of the objects that a failed drop has already deleted, if the database responds."""
         gone = []
         with suppress(ClusterError):
-            present, left = await self._own.identities(state.ours), await self._own.proven_objects(state.note.objects)
+            present, left = (
+                await self._own.identities(state.ours),
+                await self._own.proven_objects(state.created.objects),
+            )
             gone += [name for name in state.ours if name not in present]
-            gone += [each.name for each in state.note.objects if each not in left]
+            gone += [each.name for each in state.created.objects if each not in left]
         if self._calls_before_drop(state) and not self._checks_before_drop(state):
             gone.append("what before_drop removes")
         return gone

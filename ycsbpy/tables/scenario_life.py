@@ -20,9 +20,9 @@ from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.table_size import with_found_size
 from ycsbpy.scenario.traits import advice_on_tables, implied_by_parts, key_ranges
 from ycsbpy.scenario.unmeasured import call_once
-from ycsbpy.tables.created_note import CreatedNote
+from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, MANIFEST_ENTRY
-from ycsbpy.tables.emptied_note import note_end_of_load, note_end_of_run, note_start_of_run
+from ycsbpy.tables.emptied_note import record_load_end, record_run_end, record_run_start
 from ycsbpy.tables.life import Life
 from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
 from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
@@ -57,7 +57,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioLife"]
 
-_LAST_NOTE_S = 60.0
+_FINAL_METADATA_TIMEOUT_S = 60.0
 """The timeout for the final metadata update, for which Redis may have to scan all keys."""
 
 
@@ -98,10 +98,10 @@ class ScenarioLife(Life):
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
         if table is None or capabilities.own_tables is None:
             return table
-        may_note = table.keeps_notes
-        table.keeps_notes &= self._workload.needs_load  # without a load, the database may be an application's
+        uses_metadata = table.uses_metadata
+        table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
         own = capabilities.own_tables(driver)
-        inventory = Inventory(table.catalog, own, table.name, self._workload, keeps_notes=may_note)
+        inventory = Inventory(table.catalog, own, table.name, self._workload, uses_metadata=uses_metadata)
         has_keys = "keys" in capabilities.scenario_calls and not self.tables
         kind = ScenarioKeys if has_keys else ScenarioTables
         table.catalog = kind(inventory, ScenarioDrop(inventory, driver, has_keys=has_keys))
@@ -118,7 +118,7 @@ class ScenarioLife(Life):
     async def _check_table_option(self, own: ScenarioTables, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
         is_usual = table.name in (self._scenario.properties["table"], *self.tables)
-        if is_usual or not self.tables or not own.own.has_objects or CREATED in table.notes:
+        if is_usual or not self.tables or not own.own.has_objects or CREATED in table.metadata:
             return
         if all(map(str.isidentifier, table.name.split(".", 1))) and await own.own.identities([table.name]):
             reason = f"names only the scenario's metadata, so {table} would not be used"
@@ -137,7 +137,7 @@ class ScenarioLife(Life):
         if is_first:  # the other parts may see its schema half done
             found = (await self._state_for_load(table, self._config)).ownership
             is_new_load = not (job.drops or adds_records)
-            if is_new_load and found and found.note.is_ready and found.ours and not await table.is_empty():
+            if is_new_load and found and found.created.is_ready and found.ours and not await table.is_empty():
                 raise UsageError(
                     f"an earlier load has filled {own.inventory.names_text(found.ours)}; -p dropdata=true starts "
                     "over, and --resume continues that load"
@@ -220,11 +220,11 @@ class ScenarioLife(Life):
         if own is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await own.inventory.watch_absent_tables()
-        note = None if table is None else CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
-        if own is not None and note is not None and note.mistaken and not note.lacks_objects:
+        created = None if table is None else CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
+        if own is not None and created is not None and created.mistaken and not created.lacks_objects:
             await check_operations(own.inventory, say)
-        if table is not None and self.tables and note is not None and not (resets or table.is_cached):
-            await note_start_of_run(table)
+        if table is not None and self.tables and created is not None and not (resets or table.is_cached):
+            await record_run_start(table)
         if resets:
             await self._reset(job, driver, table, say, share)
 
@@ -261,15 +261,15 @@ class ScenarioLife(Life):
 
     async def end_writes(self, table: Table) -> None:
         with suppress(YcsbpyError, TimeoutError):
-            async with asyncio.timeout(_LAST_NOTE_S):
-                if (own := _own_tables(table)) is not None and CREATED not in table.notes:
-                    await own.inventory.restore_note()
+            async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
+                if (own := _own_tables(table)) is not None and CREATED not in table.metadata:
+                    await own.inventory.restore_created_objects()
                     await own.inventory.claim_appeared()
                 if own is not None and self.tables and self._config.is_of_load and not table.is_lost:
-                    await note_end_of_load(table, own.inventory)
-                await note_end_of_run(table)
+                    await record_load_end(table, own.inventory)
+                await record_run_end(table)
                 if table.is_lost and MANIFEST_ENTRY in table.known:
-                    await _note_loss(table)
+                    await _record_table_loss(table)
                 if isinstance(self._workload, ScenarioLoad):
                     await self._workload.compact_log()
 
@@ -285,8 +285,8 @@ class ScenarioLife(Life):
         return own.inventory.names_text(found.ours) if own is not None and found is not None and found.ours else ""
 
     def schema_changes(self, table: Table) -> str:
-        note = CreatedNote.parse(table.notes.get(CREATED, ""), table.name)
-        if note is None or not (changed := changed_functions(note, self._config)):
+        created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
+        if created is None or not (changed := changed_functions(created, self._config)):
             return ""
         return (
             f"the scenario's {' and '.join(changed)} changed after the load, so the database may lack "
@@ -296,8 +296,8 @@ class ScenarioLife(Life):
     async def has_loaded_unnamed(self, table: Table) -> bool:
         if (own := _own_tables(table)) is None or self.tables or await own.own.has_key_table(table.name):
             return False
-        note = (await own.inventory.ownership()).note
-        return note.is_ready and (bool(note.objects) or note.lacks_objects) and own.own.has_objects
+        created = (await own.inventory.ownership()).created
+        return created.is_ready and (bool(created.objects) or created.lacks_objects) and own.own.has_objects
 
     async def drop_question(self, table: Table) -> str:
         own = _own_tables(table)
@@ -306,7 +306,7 @@ class ScenarioLife(Life):
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
         return key_pattern(self._config, of_load=of_load)
 
-    def drops_by_note(self, table: Table) -> bool:
+    def drops_recorded_objects(self, table: Table) -> bool:
         return _own_tables(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
@@ -321,7 +321,7 @@ class ScenarioLife(Life):
             await drop_with_steps(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
-        if _own_tables(table) is not None and not table.keeps_notes:
+        if _own_tables(table) is not None and not table.uses_metadata:
             await table.catalog.forget(table.name)
         return lines
 
@@ -333,13 +333,13 @@ class ScenarioLife(Life):
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
-async def _note_loss(table: Table) -> None:
+async def _record_table_loss(table: Table) -> None:
     """Rewrite the manifest if records were written after the metadata was lost.
 
     Later commands treat a manifest without a checkpoint as a lost table (``state_of``).
     """
     await table.refresh()
-    if not table.notes.keys() & {MANIFEST_ENTRY, DROPPING} and not await table.is_empty():
+    if not table.metadata.keys() & {MANIFEST_ENTRY, DROPPING} and not await table.is_empty():
         await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known[MANIFEST_ENTRY])
 
 

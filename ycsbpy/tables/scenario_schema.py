@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.own_tables import DatabaseObject, Guard, Holdings
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.tables.created_note import CreatedNote
+    from ycsbpy.tables.created_note import CreatedObjects
     from ycsbpy.tables.kept_note import Kept
     from ycsbpy.tables.ownership import Inventory, Ownership
     from ycsbpy.tables.scenario_tables import ScenarioTables
@@ -51,19 +51,19 @@ async def _keeps_tables(tables: ScenarioTables, state: Ownership, *, is_alone: b
 
     A sole load generator recreates empty tables, because the schema may have changed.
     """
-    if not state.note.is_ready or not state.ours or state.missing:
+    if not state.created.is_ready or not state.ours or state.missing:
         return False
     return not (is_alone and await tables.is_empty(tables.inventory.table))
 
 
 def _clears_first(inventory: Inventory, state: Ownership) -> bool:
     """Return whether to drop earlier objects before creating the schema. Without ``tables=``, earlier loads stay."""
-    return bool(inventory.names) or (state.has_note and not state.note.is_ready)
+    return bool(inventory.names) or (state.has_metadata and not state.created.is_ready)
 
 
 async def check_create_tables(tables: ScenarioTables, state: Ownership, *, is_alone: bool) -> None:
     """Raise ``UsageError`` if ``create_tables`` would have to delete rows."""
-    may_clear = state.has_note and _clears_first(tables.inventory, state)
+    may_clear = state.has_metadata and _clears_first(tables.inventory, state)
     if may_clear and not await _keeps_tables(tables, state, is_alone=is_alone):
         await tables.dropper.check_clear(state)
 
@@ -77,14 +77,14 @@ async def create_tables(
     if await _keeps_tables(tables, state, is_alone=is_alone):
         return
     if _clears_first(inventory, state):
-        note, kept = await tables.dropper.clear(state, say)
+        entry, kept = await tables.dropper.clear(state, say)
         config = inventory.workload.config
         given = {name: text for name, text in manifest_properties(config).items() if is_explicit(config, name)}
-        note = replace(note, planned_tables=inventory.names, planned_properties=given)
-        await inventory.write(replace(note, stage=Stage.BEGUN))
+        entry = replace(entry, planned_tables=inventory.names, planned_properties=given)
+        await inventory.write(replace(entry, stage=Stage.BEGUN))
     else:
-        note, kept = await inventory.checked_objects(state)
-    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, note=note, ours=()), kept, say)
+        entry, kept = await inventory.checked_objects(state)
+    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, created=entry, ours=()), kept, say)
     async with call.running():
         await schema()
         await call.check_load_steps()
@@ -97,11 +97,11 @@ async def create_tables(
 
 async def wait_until_created(inventory: Inventory, say: Say) -> None:
     """Wait until the first part of the load has created the tables. The other parts call this."""
-    if not inventory.keeps_notes or not inventory.names:
+    if not inventory.uses_metadata or not inventory.names:
         return
     limit_s = _WAIT_S + _WAIT_PER_TABLE_S * len(inventory.names)
     for turn in range(round(limit_s / _PAUSE_S)):
-        if (note := await inventory.stored_note()) is not None and note.is_ready:
+        if (entry := await inventory.read_created_objects()) is not None and entry.is_ready:
             state = await inventory.ownership()
             if not state.foreign and not state.missing:
                 return
@@ -115,19 +115,19 @@ async def wait_until_created(inventory: Inventory, say: Say) -> None:
 async def altering(inventory: Inventory, purpose: Purpose, say: Say, *, is_retry: bool = False) -> AsyncIterator[Guard]:
     """Guard and record the schema changes of ``after_load`` or ``before_run``. Both may rebuild or recreate tables."""
     state = await inventory.ownership()
-    note, kept = await inventory.checked_objects(state)
-    if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(note, inventory.workload.config):
-        note = replace(note, mistaken=note.mistaken | await _mistaken_by_source(inventory, state, note, kept))
+    entry, kept = await inventory.checked_objects(state)
+    if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(entry, inventory.workload.config):
+        entry = replace(entry, mistaken=entry.mistaken | await _mistaken_by_source(inventory, state, entry, kept))
     async with _GuardedCall(
-        inventory, purpose, replace(state, note=note), kept, say, is_retry=is_retry
+        inventory, purpose, replace(state, created=entry), kept, say, is_retry=is_retry
     ).running() as guard:
         yield guard
 
 
-async def _mistaken_by_source(inventory: Inventory, state: Ownership, note: CreatedNote, kept: Kept) -> set[str]:
+async def _mistaken_by_source(inventory: Inventory, state: Ownership, entry: CreatedObjects, kept: Kept) -> set[str]:
     """Return the user's tables that the schema's source would try to create, for a schema edited after the load."""
     created = (await inventory.own.definitions_in(texts_of(inventory.scenario.schema_steps.values()))).created
-    known = {*(state.present[name] for name in state.ours), *(each.identity for each in (*note.objects, *kept))}
+    known = {*(state.present[name] for name in state.ours), *(each.identity for each in (*entry.objects, *kept))}
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
 
 
@@ -140,10 +140,10 @@ async def check_operations(inventory: Inventory, say: Say) -> None:
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_ADVICE_TO_INSIST}", 600))
 
 
-def changed_functions(note: CreatedNote, config: LoadConfig) -> list[str]:
+def changed_functions(entry: CreatedObjects, config: LoadConfig) -> list[str]:
     """Return which of ``schema`` and ``after_load`` are known to have been edited since the load."""
-    now = _checksums(config) if note.checksums else {}
-    return [name for name, then in (note.checksums or {}).items() if now.get(name, then) != then]
+    now = _checksums(config) if entry.checksums else {}
+    return [name for name, then in (entry.checksums or {}).items() if now.get(name, then) != then]
 
 
 def _checksums(config: LoadConfig) -> dict[str, str]:
@@ -161,21 +161,21 @@ class _GuardedCall:
         self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say, *, is_retry: bool = False
     ) -> None:
         self._inventory, self._own, self._before, self._kept = inventory, inventory.own, before, kept
-        self._note = note = before.note
+        self._entry = entry = before.created
         self._planned: Kept = {}
         self.missing: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
         self._rights = rights = inventory.rights(purpose, before, kept, say)
         if purpose is Purpose.BEFORE_RUN:
-            rights.is_trusted = not inventory.keeps_notes or (note.lacks_objects and not inventory.names)
+            rights.is_trusted = not inventory.uses_metadata or (entry.lacks_objects and not inventory.names)
             rights.advice = _ADVICE_TO_INSIST
         else:
-            rights.note_planned = self._note_planned
-            rights.advice = _ADVICE_TO_REPLACE if note.lacks_objects else ""
+            rights.save_planned_objects = self._record_planned
+            rights.advice = _ADVICE_TO_REPLACE if entry.lacks_objects else ""
         if purpose is Purpose.AFTER_LOAD:
-            rights.note_sent = lambda: inventory.write(self._with_sent(self._note))
+            rights.save_ddl_checksums = lambda: inventory.write(self._with_sent(self._entry))
             if is_retry or inventory.workload.config.continues_load():
-                rights.sent_before = note.sent
+                rights.sent_before = entry.sent
         self._guard = self._own.guard(rights)
 
     @asynccontextmanager
@@ -187,16 +187,16 @@ class _GuardedCall:
             with guarded(self._guard):
                 yield self._guard
         except BaseException as error:
-            await self._note_failure(error)
+            await self._record_failure(error)
             raise
-        await asyncio.shield(self._note_result(has_failed=False))
+        await asyncio.shield(self._record_result(has_failed=False))
 
     async def check_load_steps(self) -> None:
         """Reject load steps that write to a user's table which the schema tried to create.
 
         Without a list of owned objects, the table may come from an earlier load, so a warning must suffice.
         """
-        if self._rights.mistaken and self._inventory.keeps_notes and not self._note.lacks_objects:
+        if self._rights.mistaken and self._inventory.uses_metadata and not self._entry.lacks_objects:
             texts = texts_of(self._inventory.scenario.load_steps)
             if reason := await self._guard.find_mistaken_write(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
@@ -205,67 +205,71 @@ class _GuardedCall:
         """Store object identities that survive a table rebuild, in case the command is killed before recording new
         ones."""
         before, lasting = self._before, self._own.lasting_identity
-        await self._inventory.kept_note.write(self._kept)
-        self._note = replace(
-            before.note,
-            tables={**before.note.tables, **{name: lasting(before.present[name]) for name in before.ours}},
-            objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.note.objects),
+        await self._inventory.kept_store.write(self._kept)
+        self._entry = replace(
+            before.created,
+            tables={**before.created.tables, **{name: lasting(before.present[name]) for name in before.ours}},
+            objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created.objects),
         )
-        if self._rights.purpose is not Purpose.SCHEMA and before.has_note and self._note != before.stored:
-            await self._inventory.write(self._note)
+        if self._rights.purpose is not Purpose.SCHEMA and before.has_metadata and self._entry != before.stored:
+            await self._inventory.write(self._entry)
 
-    async def _note_planned(self, objects: Sequence[DatabaseObject]) -> None:
+    async def _record_planned(self, objects: Sequence[DatabaseObject]) -> None:
         self._planned |= dict.fromkeys(objects, Reason.INTERRUPTED)
-        await self._inventory.kept_note.write(self._planned | self._kept)
+        await self._inventory.kept_store.write(self._planned | self._kept)
 
-    async def _note_failure(self, error: BaseException) -> None:
+    async def _record_failure(self, error: BaseException) -> None:
         """Record what a failed function has created. During the schema, retry briefly: the server may be restarting."""
         deadline_s = time.monotonic()
         if isinstance(error, ClusterError) and self._rights.purpose is Purpose.SCHEMA:
             deadline_s += _RESTART_S
         while True:
             with suppress(ClusterError):  # the function's own error is more useful
-                await asyncio.shield(self._note_result(has_failed=True))
+                await asyncio.shield(self._record_result(has_failed=True))
                 return
             if time.monotonic() >= deadline_s:
                 return
             await asyncio.sleep(_PAUSE_S)
 
-    async def _note_result(self, *, has_failed: bool) -> None:
+    async def _record_result(self, *, has_failed: bool) -> None:
         inventory, purpose = self._inventory, self._rights.purpose
         holdings = await self._guard.holdings(has_failed=has_failed)
         claimable = await inventory.without_renamed(holdings.tables, self._rights.foreign_serials)
-        note = self._with_sent(replace(self._note, objects=tuple(holdings.objects)))
+        entry = self._with_sent(replace(self._entry, objects=tuple(holdings.objects)))
         if purpose is Purpose.SCHEMA:
-            note = await self._with_created_tables(note, claimable, has_failed=has_failed)
+            entry = await self._with_created_tables(entry, claimable, has_failed=has_failed)
         else:
-            note = await self._with_altered_tables(note, claimable)
+            entry = await self._with_altered_tables(entry, claimable)
         if purpose.is_of_load and not has_failed:
             ran = {name: text for name, text in _checksums(inventory.workload.config).items() if name == purpose.value}
-            note = replace(note, checksums={**(note.checksums or {}), **ran})
-        if purpose.is_of_load or note != self._note:
-            await inventory.write(note)
-        await inventory.kept_note.write(self._kept_after(holdings))
+            entry = replace(entry, checksums={**(entry.checksums or {}), **ran})
+        if purpose.is_of_load or entry != self._entry:
+            await inventory.write(entry)
+        await inventory.kept_store.write(self._kept_after(holdings))
 
-    async def _with_created_tables(self, note: CreatedNote, names: Sequence[str], *, has_failed: bool) -> CreatedNote:
+    async def _with_created_tables(
+        self, entry: CreatedObjects, names: Sequence[str], *, has_failed: bool
+    ) -> CreatedObjects:
         created = await self._own.claim(names)
         self.missing = [name for name in self._inventory.names if name not in created]
-        note = replace(note, tables={**note.tables, **created}, mistaken=frozenset(self._rights.mistaken))
+        entry = replace(entry, tables={**entry.tables, **created}, mistaken=frozenset(self._rights.mistaken))
         if not has_failed and not self.missing:
-            return replace(note, stage=Stage.READY, checksums={})
+            return replace(entry, stage=Stage.READY, checksums={})
         if has_failed and self.missing and self._guard.may_be_at_work:
-            return replace(note, stage=Stage.BEGUN)
-        return note
+            return replace(entry, stage=Stage.BEGUN)
+        return entry
 
-    async def _with_altered_tables(self, note: CreatedNote, names: Sequence[str]) -> CreatedNote:
+    async def _with_altered_tables(self, entry: CreatedObjects, names: Sequence[str]) -> CreatedObjects:
         own, before = self._own, self._before
         self._inventory.absent -= (await own.identities(sorted(self._inventory.absent))).keys() - set(names)
-        owned = note.tables.keys() - before.foreign
+        owned = entry.tables.keys() - before.foreign
         present = await own.identities([name for name in names if name in owned])
-        same = await own.proven(note.tables, present)
+        same = await own.proven(entry.tables, present)
         present |= await own.claim([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
-        return replace(note, tables={**note.tables, **{name: before.present[name] for name in before.ours}, **present})
+        return replace(
+            entry, tables={**entry.tables, **{name: before.present[name] for name in before.ours}, **present}
+        )
 
     def _kept_after(self, holdings: Holdings) -> Kept:
         reasons = {each.reference: reason for each, reason in self._kept.items()}
@@ -276,5 +280,5 @@ class _GuardedCall:
             kept |= self._planned
         return kept
 
-    def _with_sent(self, note: CreatedNote) -> CreatedNote:
-        return note if note.sent is None else replace(note, sent=note.sent | self._rights.sent)
+    def _with_sent(self, entry: CreatedObjects) -> CreatedObjects:
+        return entry if entry.sent is None else replace(entry, sent=entry.sent | self._rights.sent)

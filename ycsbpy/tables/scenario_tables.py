@@ -28,7 +28,7 @@ class ScenarioTables(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         if table == self.inventory.table:
-            return await self.inventory.notes()
+            return await self.inventory.read_metadata()
         return await self._catalog.notes(table)
 
     async def write_note(self, table: str, name: str, text: str) -> None:
@@ -39,7 +39,7 @@ class ScenarioTables(Catalog):
 
     async def forget(self, table: str) -> None:
         await self._catalog.forget(table)
-        await self.dropper.note_remainder()
+        await self.dropper.record_remaining_objects()
 
     async def is_empty(self, table: str) -> bool:
         """Return whether all of the scenario's tables are empty. False if it declares none, as its data are unknown."""
@@ -56,7 +56,7 @@ class ScenarioKeys(ScenarioTables):
         """Return whether the scenario has no data. A load that created no key-value table has written elsewhere."""
         if await self.own.has_key_table(table):
             return await self._catalog.is_empty(table)
-        return self.inventory.keeps_notes and MANIFEST_ENTRY not in await self.notes(table)
+        return self.inventory.uses_metadata and MANIFEST_ENTRY not in await self.notes(table)
 
     async def analyze(self, table: str) -> None:
         if await self.own.has_key_table(table):

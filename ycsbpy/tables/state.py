@@ -66,7 +66,7 @@ async def state_of(
         reason = await catalog.inventory.why_foreign(ownership)
         if state.condition is not Condition.INCOMPLETE:  # a copy of incomplete tables is incomplete too
             state = TableState(Condition.FOREIGN, reason)
-    elif ownership.has_note and config.scenario.load_step is not None and not table.is_cached:
+    elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_cached:
         state = await _loss_of_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
 
@@ -77,7 +77,7 @@ def _state_by_progress(table: Table, config: Config, records: range | None) -> T
     loaded_with = stored.of_records if stored is not None and is_of_scenario else None  # parameters may have changed
     parts = [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
     if not parts:
-        if is_of_scenario and not table.is_cached and not any(name.startswith(PREFIX) for name in table.notes):
+        if is_of_scenario and not table.is_cached and not any(name.startswith(PREFIX) for name in table.metadata):
             return _lost(table, f"a command has lost {table}, or the database has lost its load checkpoint")
         return TableState(Condition.NOT_LOADED)
     if text := unfinished_steps_text(table, parts):
@@ -103,14 +103,14 @@ async def _loss_of_tables(
 ) -> TableState | None:
     """Compare a scenario's tables with its metadata. Return the resulting state if anything is missing."""
     assert isinstance(table.catalog, ScenarioTables)
-    if not ownership.note.is_ready:
+    if not ownership.created.is_ready:
         return (
             _lost(table, "the last load has not finished its schema, or has lost its tables")
             if ownership.ours
             else None
         )
     if ownership.missing:
-        are_new = not ownership.note.tables.keys() & ownership.missing
+        are_new = not ownership.created.tables.keys() & ownership.missing
         fact = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
         return _lost(table, f"{fact} {table.catalog.inventory.names_text(ownership.missing)}")
     if state.condition is Condition.NOT_LOADED and not ownership.has_manifest:
@@ -125,10 +125,10 @@ async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownershi
 
     A scenario that resets its data in ``before_run`` may start with empty tables.
     """
-    scenario, note, log = config.scenario, ownership.note, await table.load_log()
-    was_filled = not (note.was_left_empty or note.lacks_objects)  # earlier releases did not record this
+    scenario, created, log = config.scenario, ownership.created, await table.load_log()
+    was_filled = not (created.was_left_empty or created.lacks_objects)  # earlier releases did not record this
     if was_filled and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
-        if EMPTIED in table.notes or ownership.is_of_release:  # earlier releases wrote no such marker
+        if EMPTIED in table.metadata or ownership.is_of_release:  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {how_to_start_anew(table)}"
             return TableState(Condition.CONSUMED, reason)
         return _lost(table, "the tables were emptied since their load")

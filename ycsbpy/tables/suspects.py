@@ -58,14 +58,14 @@ class Suspects:
         return Suspects(cut(self.places), cut(self.stalls))
 
     @classmethod
-    def of_note(cls, note: Mapping[str, Any]) -> Suspects:
+    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> Suspects:
         """Parse the suspect ranges of a checkpoint. Older or corrupt checkpoints have none."""
         try:
-            return cls(_ranges(note.get("suspect", ())), _ranges(note.get("stalls", ())))
+            return cls(_ranges(checkpoint.get("suspect", ())), _ranges(checkpoint.get("stalls", ())))
         except (TypeError, ValueError, OverflowError):
             return cls()
 
-    def for_note(self) -> dict[str, list[list[int]]]:
+    def to_checkpoint(self) -> dict[str, list[list[int]]]:
         members = {"suspect": self.places, "stalls": self.stalls}
         return {
             name: [[one.start, one.stop] for one in _joined_to_fit(ranges)]

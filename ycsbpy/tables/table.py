@@ -29,19 +29,19 @@ _WRITE_S, _DELETE_S = 5.0, 2.0
 class Table:
     """Reads and writes the metadata entries of one table.
 
-    ``notes`` holds the entries as of the last ``refresh``. With ``--ignore-manifest``, none is read or written.
+    ``metadata`` holds the entries as of the last ``refresh``. With ``--ignore-manifest``, none is read or written.
     """
 
     def __init__(
-        self, driver: DriverBase, catalog: Catalog, name: str, *, keeps_notes: bool = True, is_cached: bool = False
+        self, driver: DriverBase, catalog: Catalog, name: str, *, uses_metadata: bool = True, is_cached: bool = False
     ) -> None:
         self.driver = driver
         self.catalog = catalog
         self.name = name
-        self.keeps_notes = keeps_notes
+        self.uses_metadata = uses_metadata
         self.is_cached = is_cached
         """Whether the database is a cache, which may evict the table's records and metadata."""
-        self.notes: dict[str, str] = {}
+        self.metadata: dict[str, str] = {}
         self.known: dict[str, str] = {}
         """The latest value of each metadata entry that this command has read or stored."""
         self.written: dict[str, str] = {}
@@ -64,12 +64,12 @@ class Table:
 
     async def refresh(self) -> None:
         """Read the table's metadata. Raises ``ClusterError`` on failure, which must not look like missing metadata."""
-        if not self.keeps_notes:
+        if not self.uses_metadata:
             return
         try:
             with reading_the_leader():
-                self.notes = await self.catalog.notes(self.name)
-            self.known |= self.notes
+                self.metadata = await self.catalog.notes(self.name)
+            self.known |= self.metadata
         except ClusterError as error:
             reason = f"the table's metadata cannot be read: {error} (--ignore-manifest skips it)"
             raise ClusterError(reason) from None
@@ -77,13 +77,13 @@ class Table:
     @property
     def manifest(self) -> Manifest | None:
         """The manifest of the last load, or ``None``. Raises ``NotSupportedError`` for a newer version."""
-        return Manifest.parse(self.notes.get(MANIFEST_ENTRY, ""), self.name)
+        return Manifest.parse(self.metadata.get(MANIFEST_ENTRY, ""), self.name)
 
-    def note(self, name: str, kind: Format) -> dict[str, Any] | None:
+    def parse_entry(self, name: str, kind: Format) -> dict[str, Any] | None:
         """Parse a metadata entry as a JSON object, or return ``None``. Raises ``NotSupportedError`` if it is too
         new."""
         try:
-            stored = json.loads(self.notes.get(name, ""))
+            stored = json.loads(self.metadata.get(name, ""))
         except (ValueError, RecursionError):
             return None
         if not isinstance(stored, dict):
@@ -97,7 +97,7 @@ class Table:
             return "the server is read-only"
         try:
             async with asyncio.timeout(_WRITE_S):
-                if self.keeps_notes and not self.is_lost:
+                if self.uses_metadata and not self.is_lost:
                     self.written[name] = text
                     await self.catalog.write_note(self.name, name, text)
                     self.known[name] = text
@@ -114,7 +114,7 @@ class Table:
                 await asyncio.gather(*map(self._delete, names))
 
     async def _delete(self, name: str) -> None:
-        self.notes.pop(name, None)
+        self.metadata.pop(name, None)
         self.written.pop(name, None)
         self.known.pop(name, None)
         with suppress(ClusterError):
@@ -122,7 +122,7 @@ class Table:
 
     async def load_log(self) -> LoadLog | None:
         """Read the log of committed load batches, or return ``None`` if there is none. Raises ``ClusterError``."""
-        return await self.read_log(self.name) if self.read_log is not None and self.keeps_notes else None
+        return await self.read_log(self.name) if self.read_log is not None and self.uses_metadata else None
 
     async def is_empty(self) -> bool:
         """Return whether the table has no records. Raises ``ClusterError`` if it cannot be read."""

@@ -41,7 +41,7 @@ SILENT_S = 3.5
 """A command counts as dead if its heartbeat does not change for this long."""
 _LOOK_S = 0.2
 _READ_S = 5.0
-_FEW_NOTES = 32
+_ENTRIES_READ_PER_BEAT = 32
 _OLD_S = 600.0
 _PREFIX = "user-"
 _WRITES_LOST = "the database has lost writes that it had acknowledged, as after a restart or a failover"
@@ -90,8 +90,8 @@ class User:
 def users_of(table: Table) -> dict[str, User]:
     """Return the commands that have a heartbeat on the table, by entry name. Some may be dead."""
     users, usual = {}, User("")
-    for name in table.notes:
-        stored = table.note(name, FORMAT) if name.startswith(_PREFIX) else None
+    for name in table.metadata:
+        stored = table.parse_entry(name, FORMAT) if name.startswith(_PREFIX) else None
         if stored is not None:
             values = {each.name: stored.get(each.name) for each in fields(User)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
@@ -100,7 +100,7 @@ def users_of(table: Table) -> dict[str, User]:
 
 
 def _killed_users(table: Table) -> list[str]:
-    return [name for name, text in table.silent.items() if table.notes.get(name) == text]
+    return [name for name, text in table.silent.items() if table.metadata.get(name) == text]
 
 
 def _users_to_watch(table: Table, matters: Callable[[User], bool], own: str) -> dict[str, User]:
@@ -121,7 +121,7 @@ async def _first_alive(table: Table, matters: Callable[[User], bool], own: str =
             if user.is_admitted or name < own or time.monotonic() > deadline + SILENT_S:
                 return user
         if not alive and time.monotonic() > deadline:
-            table.silent |= {name: table.notes[name] for name in users}
+            table.silent |= {name: table.metadata[name] for name in users}
             return None
         await asyncio.sleep(_LOOK_S)
         await table.refresh()
@@ -130,11 +130,11 @@ async def _first_alive(table: Table, matters: Callable[[User], bool], own: str =
 
 async def check_not_dropped(table: Table) -> None:
     """Raise ``UsageError`` if the table is being dropped, and ``RunError`` if a drop was interrupted."""
-    if DROPPING not in table.notes:
+    if DROPPING not in table.metadata:
         return
     if (other := await _first_alive(table, lambda user: user.command == "drop")) is not None:
         raise _refusal(table, other, "is dropping it")
-    if DROPPING in table.notes:
+    if DROPPING in table.metadata:
         raise RunError(
             f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table again"
         )
@@ -174,8 +174,8 @@ class Presence:
     async def write(self) -> None:
         stamp, began_s = time.time(), time.monotonic()
         self._unanswered.add(stamp)
-        note = {**FORMAT.marker, **asdict(replace(self._user, written_s=stamp))}
-        if not await self._table.write(self.name, json.dumps(note)):
+        entry = {**FORMAT.marker, **asdict(replace(self._user, written_s=stamp))}
+        if not await self._table.write(self.name, json.dumps(entry)):
             self._unanswered.discard(stamp)
             self._acknowledged, self._renewed_s = stamp, began_s
 
@@ -188,7 +188,7 @@ class Presence:
             raise _refusal(table, other, user.contradicts(other))
         await table.delete(*_killed_users(table))
         self._user = replace(self._user, is_admitted=True)
-        self._is_listed, self._had_manifest = self.name in table.notes, self._has_matching_manifest()
+        self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()
         self._seen, self._entered_s = users_of(table), time.monotonic()
         self._warn_of_collision()
 
@@ -196,7 +196,7 @@ class Presence:
         """Read the metadata and renew the heartbeat. With many shards, each reads less often."""
         async with self._lock:
             self._beats += 1
-            is_turn = self._beats % (1 + len(self._table.notes) // _FEW_NOTES) == 0
+            is_turn = self._beats % (1 + len(self._table.metadata) // _ENTRIES_READ_PER_BEAT) == 0
             if self._user.is_admitted and (is_turn or self._is_overdue()):
                 if not await self.look(_READ_S):
                     return  # a new heartbeat would hide the loss of the old one
@@ -206,7 +206,7 @@ class Presence:
 
     async def check(self) -> None:
         """Raise ``RunError`` if another command has taken over the table."""
-        if self._table.keeps_notes and self._is_overdue():
+        if self._table.uses_metadata and self._is_overdue():
             await self.beat()
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
@@ -230,10 +230,10 @@ class Presence:
                     await self._table.refresh()
         except (YcsbpyError, TimeoutError):
             return False
-        if self._table.is_cached and DROPPING not in self._table.notes and self._table.manifest is None:
+        if self._table.is_cached and DROPPING not in self._table.metadata and self._table.manifest is None:
             await self._restore(expected)
         elif self._is_listed and not self._table.is_lost and not await self._load_goes_on():
-            self._check_own_note()
+            self._check_heartbeat()
         return True
 
     async def _load_goes_on(self) -> bool:
@@ -244,17 +244,17 @@ class Presence:
         table, load = self._table, self._table.load
         if (
             load is None
-            or DROPPING in table.notes
+            or DROPPING in table.metadata
             or (table.manifest is not None and not self._has_matching_manifest())
         ):
             return False
-        are_gone = self.name not in table.notes or table.manifest is None
-        if not (load.explain_missing_notes() if are_gone else self._is_outdated()):
+        are_gone = self.name not in table.metadata or table.manifest is None
+        if not (load.explains_missing_metadata() if are_gone else self._is_outdated()):
             return False
-        load.notes_went_back()
+        load.on_metadata_rollback()
         self._tell_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
         if are_gone:
-            for name in sorted(table.written.keys() - table.notes.keys() - {self.name}, reverse=True):
+            for name in sorted(table.written.keys() - table.metadata.keys() - {self.name}, reverse=True):
                 await table.write(name, table.written[name])
         await self.write()
         return True
@@ -264,15 +264,15 @@ class Presence:
         table = self._table
         # Store the manifest last: while it is missing, the next poll restores the entries again.
         for name in sorted(expected & table.known.keys(), reverse=True):
-            if name not in table.notes and name != DROPPING and not name.startswith(_PREFIX):
+            if name not in table.metadata and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
                 self._tell_once(make_problem(Kind.NOTES_EVICTED, text))
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
-    def _check_own_note(self) -> None:
+    def _check_heartbeat(self) -> None:
         """Stop the command or warn if the heartbeat or manifest is gone, or the heartbeat was rolled back."""
         table, has_manifest = self._table, self._has_matching_manifest()
-        is_gone = self.name not in table.notes and (DROPPING in table.notes or not table.is_cached)
+        is_gone = self.name not in table.metadata and (DROPPING in table.metadata or not table.is_cached)
         if is_gone or (self._had_manifest and not has_manifest):
             self._stop_for_lost_table(self._why_gone())
         elif self._is_outdated():
@@ -294,7 +294,7 @@ class Presence:
 
     def _why_gone(self) -> str:
         table = self._table
-        if DROPPING in table.notes:
+        if DROPPING in table.metadata:
             return "a drop has taken it while this command was stalled"
         if table.manifest is None:
             return f"its metadata is gone, so it was dropped, or the database has lost its data ({FOR_A_CACHE})"
@@ -341,7 +341,7 @@ async def using(
     If the table is dropped or lost meanwhile, report a problem and request ``stop``.
     """
     presence = Presence(table, user, report, stop or StopSignal())
-    if not table.keeps_notes:
+    if not table.uses_metadata:
         yield presence
         return
     try:

@@ -90,17 +90,17 @@ class Session final : public servers::Session {
     // ---- the handler of the HTTP/2 connection
 
     void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
-        note(stream, _streams[stream.context].rpc.on_head(fields, end));
+        track_progress(stream, _streams[stream.context].rpc.on_head(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         Stream& own = _streams[stream.context];
-        note(stream, own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
+        track_progress(stream, own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
     }
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
-        note(stream, _streams[stream.context].rpc.on_trailers(fields));
+        track_progress(stream, _streams[stream.context].rpc.on_trailers(fields));
     }
     void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
-        note(stream, _streams[stream.context].rpc.on_closed(closed));
+        track_progress(stream, _streams[stream.context].rpc.on_closed(closed));
     }
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _why_ending = "the server is leaving"; }
     void on_settings(const http2::PeerSettings&) {}
@@ -142,7 +142,7 @@ class Session final : public servers::Session {
         _http.send(stream.id, http2::as_bytes(stream.request), index, true);
     }
 
-    void note(http2::StreamRef ref, grpc::Progress progress) {
+    void track_progress(http2::StreamRef ref, grpc::Progress progress) {
         Stream& stream = _streams[ref.context];
         if (progress == grpc::Progress::finished && stream.id != 0) {
             _finished.push_back(ref.context);

@@ -32,7 +32,7 @@ class DataChecks {
                                      const std::string_view* value) {
         if (is_absent(op.record)) [[unlikely]] {
             const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
-            return wrong(noted(key, is_checked && value != nullptr ? kNeverWritten : ""));
+            return wrong(record_violation(key, is_checked && value != nullptr ? kNeverWritten : ""));
         }
         if (stage == Stage::read && self()._plan.strict != nullptr) {
             return wrong(strictly_checked(op, key, value));  // also finds values that cannot be decoded
@@ -47,9 +47,9 @@ class DataChecks {
             return {};
         }
         if (value != nullptr) {
-            return wrong(noted(key, difference(spec, key, op.read_field, *value)));
+            return wrong(record_violation(key, difference(spec, key, op.read_field, *value)));
         }
-        return wrong(noted(key, missing_record(spec)));
+        return wrong(record_violation(key, missing_record(spec)));
     }
 
     /// Log the writes of an operation that has ended.
@@ -86,11 +86,12 @@ class DataChecks {
             strict.add_finding({std::string(key), region == nullptr ? 0 : region->id,
                                 region == nullptr ? 0 : region->store_id, difference.expected, difference.found});
         }
-        return difference.found.empty() ? std::string()
-                                        : noted(key, "expected " + difference.expected + ", found " + difference.found);
+        return difference.found.empty()
+                   ? std::string()
+                   : record_violation(key, "expected " + difference.expected + ", found " + difference.found);
     }
 
-    [[nodiscard]] std::string noted(std::string_view key, std::string_view problem) {
+    [[nodiscard]] std::string record_violation(std::string_view key, std::string_view problem) {
         return problem.empty() ? std::string() : self()._violations.add(key, problem);
     }
 

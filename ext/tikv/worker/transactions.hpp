@@ -450,7 +450,7 @@ class Transactions {
             return want_timestamp(client, index);
         }
         if (client.stage == Stage::lock && error.kind == kvproto::KeyErrorKind::conflict) {  // lock the newer version
-            note_lock(client);
+            record_lock_conflict(client);
             return want_timestamp(client, index);
         }
         std::string_view name = kvproto::kKeyErrorNames[static_cast<std::size_t>(error.kind)];
@@ -479,7 +479,7 @@ class Transactions {
         self().finish(client, index, client.uncertain ? Outcome::unknown : Outcome::failed, name, detail, now);
     }
 
-    void note_lock(Client& client) {
+    void record_lock_conflict(Client& client) {
         client.last_error = "locked";
         client.last_detail = "another transaction has locked the key";
         self()._attempts.add(client.last_error);
@@ -488,7 +488,7 @@ class Transactions {
     /// Handle a key that another transaction has locked. Most locks last only milliseconds, so retry a few times before
     /// the control plane resolves the lock.
     void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
-        note_lock(client);
+        record_lock_conflict(client);
         if (of(client).start_ts == kLatest) {  // with a real timestamp, later locks cannot block the read
             return begin_anew(client, index);
         }

@@ -31,7 +31,7 @@ def _quick_beats(monkeypatch):
 
 def notes(table):
     async def read(_, opened):
-        return opened.notes
+        return opened.metadata
 
     return ask("tikv", ycsbpy.make_config(table), None, read, None)
 

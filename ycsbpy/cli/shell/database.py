@@ -54,7 +54,7 @@ class Database:
 
     def __enter__(self) -> Self:
         self._loop_task: asyncio.Task[None] | None = None
-        with _noted_interrupts() as interrupts:
+        with _record_interrupts() as interrupts:
             self._thread.start()
             _wait(self._opened, interrupts)
         try:
@@ -85,7 +85,7 @@ class Database:
             self._may_write.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
-        with _noted_interrupts() as interrupts:
+        with _record_interrupts() as interrupts:
             if isinstance(self._driver, SyncDriver):
                 function = partial(self._loop.run_in_executor, self._calls, function)
             waiting = asyncio.run_coroutine_threadsafe(self._called(catalog, function, *arguments), self._loop)
@@ -138,7 +138,7 @@ class Database:
 
 
 @contextmanager
-def _noted_interrupts() -> Iterator[list[int]]:
+def _record_interrupts() -> Iterator[list[int]]:
     """Record Ctrl-C in the list instead of raising ``KeyboardInterrupt``.
 
     An exception while this thread holds the lock of a future would leave it locked, and the loop's thread would wait

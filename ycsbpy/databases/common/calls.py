@@ -148,7 +148,7 @@ class Calls:
         except Exception as error:
             refusal = self._refusal(error)
             if connection is not None and refusal is not None and connector.renewals.is_sign(refusal):
-                connector.renewals.note_sign(place, refusal.detail)
+                connector.renewals.record_failover_error(place, refusal.detail)
                 connections.retire(connection)
                 connection = None
                 kind = _WrongServerError if refusal.outcome is Outcome.FAILED else ClusterError
@@ -195,7 +195,7 @@ class Calls:
             return Result(if_lost, error="connection_lost", detail=one_line(error))
         connector = connections.connector
         if connector.renewals.is_sign(refusal):
-            connector.renewals.note_sign(connector.place_of(connection), refusal.detail)
+            connector.renewals.record_failover_error(connector.place_of(connection), refusal.detail)
         connections.give_back(connection)
         return refusal._replace(outcome=min(refusal.outcome, if_lost))
 

@@ -104,14 +104,14 @@ class Cancellations:
         pending, self._pending = self._pending, {}
         for leftover, task in pending.items():
             task.cancel()
-            self._note_failure(leftover)
+            self._record_failure(leftover)
         try:
             await asyncio.gather(*pending.values(), return_exceptions=True)
         finally:
             for leftover in pending:  # a task that has not begun closes nothing
                 leftover.close()
 
-    def _note_failure(self, leftover: Leftover) -> None:
+    def _record_failure(self, leftover: Leftover) -> None:
         self._failed += 1
         self._last_failed = leftover
 
@@ -129,7 +129,7 @@ class Cancellations:
             self._ended += 1
             self._hurry_oldest()
         else:
-            self._note_failure(leftover)
+            self._record_failure(leftover)
 
     def _hurry_oldest(self) -> None:
         """Shorten the backoff of the oldest calls. A statement queued in a pooler can be cancelled only once it runs,

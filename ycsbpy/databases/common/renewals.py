@@ -49,7 +49,7 @@ class Renewals:
     def is_sign(self, refusal: Result) -> bool:
         return refusal.error in self._signs or refusal.detail in self._signs
 
-    def note_sign(self, server: str, message: str) -> None:
+    def record_failover_error(self, server: str, message: str) -> None:
         """Start a reconnect round, if one is due, after an error such as "read only". Call this on the event loop,
         because it writes to the connection log."""
         if self.begin_round(server):

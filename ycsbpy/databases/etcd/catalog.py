@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.databases.common.records import from_json
-from ycsbpy.databases.etcd.checks import ask_if_allowed, check_not_pd, check_writable, notes_prefix
+from ycsbpy.databases.etcd.checks import ask_if_allowed, check_not_pd, check_writable, metadata_prefix
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import table_prefix
 from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
@@ -41,17 +41,17 @@ class EtcdCatalog(Catalog):
         self._force = force
 
     async def notes(self, table: str) -> dict[str, str]:
-        prefix = notes_prefix(table)
+        prefix = metadata_prefix(table)
         answer = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
         if answer is None:  # `check_intent` warns about the missing permission
             return {}
         return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in answer.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._ask(PutRequest(key=notes_prefix(table) + name.encode(), value=text.encode()))
+        await self._ask(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._ask(DeleteRangeRequest(key=notes_prefix(table) + name.encode()))
+        await self._ask(DeleteRangeRequest(key=metadata_prefix(table) + name.encode()))
 
     async def is_empty(self, table: str) -> bool:
         prefix = table_prefix(table)

@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
     Ask = Callable[[object], Awaitable[Any]]
 
-__all__ = ["ask_if_allowed", "check_intent", "check_not_pd", "check_writable", "notes_prefix"]
+__all__ = ["ask_if_allowed", "check_intent", "check_not_pd", "check_writable", "metadata_prefix"]
 
 _KEY_OF_PD = b"/pd/cluster_id"
 
 
-def notes_prefix(table: str) -> bytes:
+def metadata_prefix(table: str) -> bytes:
     return b"ycsbpy.tables:" + table_prefix(table)
 
 
@@ -47,10 +47,10 @@ async def check_intent(ask: Ask, intent: Intent) -> None:
         await check_writable(ask, table, key)
     if await ask_if_allowed(ask, RangeRequest(key=key, keys_only=True)) is None:
         raise _missing_right_error("read", table)
-    notes = notes_prefix(table)
-    if not config.boolean("ignoremanifest") and await ask_if_allowed(ask, RangeRequest(key=notes)) is None:
+    prefix = metadata_prefix(table)
+    if not config.boolean("ignoremanifest") and await ask_if_allowed(ask, RangeRequest(key=prefix)) is None:
         intent.warn(
-            f"the user may not read the prefix {printable(notes.decode(errors='replace'))}, so the table has no "
+            f"the user may not read the prefix {printable(prefix.decode(errors='replace'))}, so the table has no "
             "manifest, and commands do not notice each other"
         )
 

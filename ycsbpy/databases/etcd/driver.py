@@ -49,7 +49,7 @@ class EtcdDriver(Driver):
         locks_keys=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
-        check_job=lambda driver, intent: driver.note_intent(intent),
+        check_job=lambda driver, intent: driver.record_update_hint(intent),
         check_server=lambda driver, intent: check_intent(driver.ask, intent),
         watcher=lambda driver: MemberWatcher(driver.members, driver.ask),
         native=lambda driver: EtcdPath(driver.members, driver.config),
@@ -70,7 +70,7 @@ class EtcdDriver(Driver):
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
-    def note_intent(self, intent: Intent) -> None:
+    def record_update_hint(self, intent: Intent) -> None:
         if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
             self._facts["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from pymongo.errors import OperationFailure
 
-from ycsbpy.databases.mongodb.databases import ADMIN, NOTES, documents_of
+from ycsbpy.databases.mongodb.databases import ADMIN, METADATA_COLLECTION, documents_of
 from ycsbpy.databases.mongodb.layout import Layout, read_layout
 from ycsbpy.databases.mongodb.sessions import UNAUTHORIZED, reason_of
 from ycsbpy.databases.mongodb.write_concern import is_router
@@ -52,25 +52,26 @@ class MongoCatalog(Catalog):
     def _collection(self, table: str) -> AsyncCollection[Document]:
         return self._databases.home_of(table).on_primary[table]
 
-    def _notes(self, table: str) -> AsyncCollection[Document]:
-        return self._databases.home_of(table).on_primary[NOTES]
+    def _metadata_collection(self, table: str) -> AsyncCollection[Document]:
+        return self._databases.home_of(table).on_primary[METADATA_COLLECTION]
 
     async def notes(self, table: str) -> dict[str, str]:
         try:
-            notes = await self.ask(self._notes(table).find({"_id.table": table}).to_list)
+            entries = await self.ask(self._metadata_collection(table).find({"_id.table": table}).to_list)
         except _NotAllowedError:  # go-ycsb needs rights only on the table
             return {}
-        return {str(note["_id"].get("name")): str(note.get("text")) for note in notes}
+        return {str(entry["_id"].get("name")): str(entry.get("text")) for entry in entries}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        notes, note = self._notes(table), _note(table, name)
+        entries, entry = self._metadata_collection(table), _metadata_filter(table, name)
         await self._calls.ask(
-            self._sessions, lambda session: notes.replace_one(note, {"text": text}, upsert=True, session=session)
+            self._sessions, lambda session: entries.replace_one(entry, {"text": text}, upsert=True, session=session)
         )
 
     async def delete_note(self, table: str, name: str) -> None:
         await self._calls.ask(
-            self._sessions, lambda session: self._notes(table).delete_one(_note(table, name), session=session)
+            self._sessions,
+            lambda session: self._metadata_collection(table).delete_one(_metadata_filter(table, name), session=session),
         )
 
     async def is_empty(self, table: str) -> bool:
@@ -221,5 +222,5 @@ def _names_only(table: str) -> Document:
     return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
 
 
-def _note(table: str, name: str) -> Document:
+def _metadata_filter(table: str, name: str) -> Document:
     return {"_id": {"table": table, "name": name}}

@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.sessions import Document
 
-__all__ = ["ADMIN", "NOTES", "Databases", "Home", "documents_of", "granted_actions", "privileges_of"]
+__all__ = ["ADMIN", "METADATA_COLLECTION", "Databases", "Home", "documents_of", "granted_actions", "privileges_of"]
 
 ADMIN = "admin"
-NOTES = "ycsbpy.tables"
+METADATA_COLLECTION = "ycsbpy.tables"
 """The collection that stores the metadata of all tables in its database."""
 
 
@@ -66,9 +66,9 @@ class Databases:
         """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
         listing = await self._ask_admin({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in documents_of(listing)}
-        if NOTES in names:
-            noted = await self._ask_admin({"distinct": NOTES, "key": "_id.table"})
-            names.update(map(str, noted.get("values", ())))
+        if METADATA_COLLECTION in names:
+            recorded = await self._ask_admin({"distinct": METADATA_COLLECTION, "key": "_id.table"})
+            names.update(map(str, recorded.get("values", ())))
         self._tables_in_admin = {name for name in names if not name.startswith("system.")}
         self._privileges = privileges_of(await self._ask_admin({"connectionStatus": 1, "showPrivileges": True}))
         self._homes.clear()

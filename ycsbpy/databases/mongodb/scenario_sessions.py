@@ -199,7 +199,7 @@ class _MongoSession(Session):
             has_failed = False
             return answer
         finally:
-            counts.note(monotonic_ns() - began_ns, has_failed)
+            counts.record_call(monotonic_ns() - began_ns, has_failed)
 
     async def _exchange(
         self, session: AsyncClientSession, command: Command, counts: Statement

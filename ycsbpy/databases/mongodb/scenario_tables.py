@@ -14,7 +14,7 @@ from pymongo.errors import InvalidName
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.mongodb.databases import NOTES, documents_of
+from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, documents_of
 from ycsbpy.databases.mongodb.repeatable import can_repeat
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S
@@ -52,7 +52,7 @@ class MongoTables(OwnTables):
         buckets = await self._listed([_BUCKETS + name for name, found in listed.items() if not _uuid_of(found)])
         return {name: _identity(listed[name], buckets.get(_BUCKETS + name, {})) for name in names if name in listed}
 
-    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the collections whose current identity matches the one recorded in the metadata.
 
         Version 0.4.0 recorded an empty identity for views and time series.
@@ -60,7 +60,7 @@ class MongoTables(OwnTables):
         return [
             name
             for name, identity in present.items()
-            if noted.get(name) == identity or (noted.get(name) == "" and identity.startswith(_WITHOUT_UUID))
+            if recorded.get(name) == identity or (recorded.get(name) == "" and identity.startswith(_WITHOUT_UUID))
         ]
 
     async def serials(self) -> set[str]:
@@ -83,9 +83,11 @@ class MongoTables(OwnTables):
                 await self._catalog.ask(partial(self._database.command, {"create": name}))
         return await self.identities(names)
 
-    async def other_notes(self, table: str, name: str) -> dict[str, str]:
-        notes = await self._catalog.ask(self._database[NOTES].find({"_id.name": name}).to_list)
-        return {str(note["_id"]["table"]): str(note.get("text")) for note in notes if note["_id"]["table"] != table}
+    async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
+        entries = await self._catalog.ask(self._database[METADATA_COLLECTION].find({"_id.name": name}).to_list)
+        return {
+            str(entry["_id"]["table"]): str(entry.get("text")) for entry in entries if entry["_id"]["table"] != table
+        }
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         for name in names:
@@ -129,7 +131,7 @@ class MongoTables(OwnTables):
         return partial(can_repeat, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:
-        if name == NOTES or name.startswith("system."):
+        if name == METADATA_COLLECTION or name.startswith("system."):
             raise UsageError(f"tables: the name {printable(name)} is reserved")
         try:
             return self._database[name]

@@ -19,7 +19,7 @@ __all__ = ["mongodb_sampler", "sample_command"]
 
 _PAUSE_S = 0.4
 
-_NOTES = "ycsbpy.tables"
+_METADATA_COLLECTION = "ycsbpy.tables"
 _ENDINGS = ("commitTransaction", "abortTransaction")
 _BY_OPERATION = {"update": "update", "remove": "delete", "insert": "insert"}
 """The command name for each type of write. For writes, ``$currentOp`` shows one statement instead of the command."""
@@ -99,7 +99,7 @@ def _seen_in(answer: Document, *, waits_for_replicas: bool) -> list[Seen]:
             activity, text = Activity.IN_TRANSACTION if fields["in_transaction"] else Activity.IDLE, ""
         elif name in _ENDINGS:
             activity, text = _activity(fields, waits_for_replicas=waits_for_replicas), name
-        elif collection == _NOTES or (database == "admin" and collection.startswith("$cmd")):
+        elif collection == _METADATA_COLLECTION or (database == "admin" and collection.startswith("$cmd")):
             continue  # this sample, and PyMongo's heartbeats
         else:
             activity, text = _activity(fields, waits_for_replicas=waits_for_replicas), _text(name, collection, fields)

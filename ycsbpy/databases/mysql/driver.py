@@ -105,7 +105,7 @@ class _Mysql(Dialect):
     syntax = MYSQL
     most_parameters = 65535
     analyze = "ANALYZE TABLE"
-    note_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
+    metadata_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup = USUAL_SETUP
     is_tidb = False

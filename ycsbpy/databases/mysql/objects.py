@@ -192,10 +192,10 @@ class MysqlObjects(Objects):
         rows = await self.rows(_LISTS["function"], routine.schema)
         return next((body for kind, name, *_, body in rows if (kind.lower(), name) == (routine.kind, routine.name)), "")
 
-    async def same(self, noted: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def same(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}
-        for key in present.keys() & noted.keys():
-            then, now = _Signs.parse(noted[key]), _Signs.parse(present[key])
+        for key in present.keys() & recorded.keys():
+            then, now = _Signs.parse(recorded[key]), _Signs.parse(present[key])
             has_only_mark = then == _Signs(then.mark)  # as recorded by version 0.4.0
             if then.mark != now.mark:
                 continue

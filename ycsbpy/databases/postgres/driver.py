@@ -163,7 +163,7 @@ class Postgres(Dialect):
     syntax = POSTGRES
     most_parameters = 32767
     analyze = "ANALYZE"
-    note_type = "TEXT"
+    metadata_column_type = "TEXT"
     find_schema = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:

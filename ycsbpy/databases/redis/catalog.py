@@ -17,7 +17,7 @@ from ycsbpy.databases.common.records import from_json
 from ycsbpy.databases.redis.checks import check_can_drop, check_can_list
 from ycsbpy.databases.redis.connection import packed
 from ycsbpy.databases.redis.hashes import from_pairs
-from ycsbpy.databases.redis.layouts import notes_key, record_key
+from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.scenario_commands import CommandTable
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.errors import ClusterError
@@ -56,7 +56,7 @@ class RedisCatalog(Catalog):
         return commands
 
     async def notes(self, table: str) -> dict[str, str]:
-        key = notes_key(table)
+        key = metadata_key(table)
         reply = await self._router.send(READS, key, packed(("HGETALL", key)))
         if isinstance(reply, Result):
             if reply.error == "noperm":  # the job's checks warn about this
@@ -65,10 +65,10 @@ class RedisCatalog(Catalog):
         return {name: text.decode(errors="replace") for name, text in (from_pairs(reply) or {}).items()}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._for_each(WRITES, "HSET", [notes_key(table)], name, text)
+        await self._for_each(WRITES, "HSET", [metadata_key(table)], name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._for_each(WRITES, "HDEL", [notes_key(table)], name)
+        await self._for_each(WRITES, "HDEL", [metadata_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
         return await self.has_no_keys(self.pages(record_key(table, b"")), f"the table {printable(table)}")

@@ -11,7 +11,7 @@ from hiredis import ReplyError
 from ycsbpy.databases.common.calls import READS
 from ycsbpy.databases.redis.connection import packed
 from ycsbpy.databases.redis.counters import info_of
-from ycsbpy.databases.redis.layouts import notes_key, record_key
+from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.roles import master_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Result
@@ -53,7 +53,7 @@ async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) 
             "and is gone when it next copies its master"
         )
     if not config.boolean("ignoremanifest"):
-        key = notes_key(intent.table)
+        key = metadata_key(intent.table)
         reply = await router.send(READS, key, packed(("HGETALL", key)))
         if isinstance(reply, Result) and reply.error == "noperm":
             intent.warn(

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.records import Fields
     from ycsbpy.databases.redis.router import Router
 
-__all__ = ["UNCONFIRMED", "Layout", "Write", "count_or_failure", "notes_key", "record_key"]
+__all__ = ["UNCONFIRMED", "Layout", "Write", "count_or_failure", "metadata_key", "record_key"]
 
 Write = tuple[bytes, "Mapping[str, bytes]"]
 """A Redis key and the field values to write to it."""
@@ -25,7 +25,7 @@ def record_key(table: str, key: bytes) -> bytes:
     return b"%s/%s" % (table.encode(errors="surrogateescape"), key)
 
 
-def notes_key(table: str) -> bytes:
+def metadata_key(table: str) -> bytes:
     return record_key("ycsbpy.tables", table.encode(errors="surrogateescape"))
 
 

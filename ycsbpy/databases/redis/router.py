@@ -228,7 +228,7 @@ class Router:
             reply = answer if isinstance(answer, Result) else answer[-1]
         if isinstance(reply, ReplyError) and (failure := refusal(reply)):
             if self.renewals.is_sign(failure):
-                self.renewals.note_sign(server.connector.place, failure.detail)
+                self.renewals.record_failover_error(server.connector.place, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))
         if isinstance(reply, Result):
             self.suspect_failover()

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.redis.catalog import PROGRESS_S
-from ycsbpy.databases.redis.layouts import notes_key
+from ycsbpy.databases.redis.layouts import metadata_key
 from ycsbpy.databases.redis.repeatable import can_repeat
 from ycsbpy.drivers.own_tables import OwnTables
 from ycsbpy.errors import UsageError
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisPrefixes"]
 
-_NOTES = notes_key("")
+_METADATA_PREFIX = metadata_key("")
 _UNLINK_ALL = "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
 
 
@@ -72,8 +72,8 @@ class RedisPrefixes(OwnTables):
     async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """Yield pages of the keys with a prefix. Skips ycsbpy's metadata, which a prefix such as ``y`` would match."""
         prefix = name.encode(errors="surrogateescape")
-        if prefix.startswith(_NOTES):
+        if prefix.startswith(_METADATA_PREFIX):
             raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its metadata there")
         async with aclosing(self._catalog.pages(prefix)) as pages:
             async for keys in pages:
-                yield [key for key in keys if not key.startswith(_NOTES)]
+                yield [key for key in keys if not key.startswith(_METADATA_PREFIX)]

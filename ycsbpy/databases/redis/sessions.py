@@ -64,7 +64,7 @@ class _Command:
     """Whether replies are counted as key hits or misses. False for scripts."""
 
     def count_success(self, reply: object, ns: int) -> None:
-        self.counts.note(ns, False)
+        self.counts.record_call(ns, False)
         if self.reads_key and self.info.has_found(reply):
             self.counts.keys_found += 1
         elif self.reads_key:
@@ -292,7 +292,7 @@ class RedisSession(Session):
             try:
                 answer = await exchange
             except StatementError as lost:
-                answer = self._note_loss(part, lost)
+                answer = self._handle_lost_connection(part, lost)
                 failures += self._failures_in(part, answer)
             else:
                 if exchange.has_errors:
@@ -315,7 +315,7 @@ class RedisSession(Session):
         except ClusterError as error:
             raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
 
-    def _note_loss(self, part: _Part, error: StatementError) -> list[Any]:
+    def _handle_lost_connection(self, part: _Part, error: StatementError) -> list[Any]:
         """Handle a lost connection, and return ``error`` as the reply to each command."""
         self._lane[part.server].take_idle()  # counts the lost connection, also if no further call needs one
         self._sessions.router.suspect_failover()
@@ -353,7 +353,7 @@ class RedisSession(Session):
             channel = await self._connect(part)
             answer = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
         except StatementError as lost:
-            return self._note_loss(part, lost)
+            return self._handle_lost_connection(part, lost)
         return list(answer[len(first) :])
 
     def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
@@ -369,7 +369,7 @@ class RedisSession(Session):
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
                 self._writes -= command.writes
             if (refused := refusal(error)) is not None and sessions.router.renewals.is_sign(refused):
-                sessions.router.renewals.note_sign(part.server.connector.place, refused.detail)
+                sessions.router.renewals.record_failover_error(part.server.connector.place, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
@@ -381,7 +381,7 @@ def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_faile
         for command in part.commands:
             reply = next(each_reply)
             if has_failed or (len(part.commands) > 1 and reply == b"QUEUED"):
-                command.counts.note(share_ns, False)  # failures are counted apart
+                command.counts.record_call(share_ns, False)  # failures are counted apart
             else:
                 command.count_success(reply, share_ns)
             if command.writes:

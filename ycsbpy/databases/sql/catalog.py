@@ -63,8 +63,8 @@ class SqlCatalog(Catalog):
         self.optional = OptionalQuestions(dialect, calls, spare)
 
     async def notes(self, table: str) -> dict[str, str]:
-        notes, about = await self.place_of_notes(table)
-        sql = f"SELECT name, note FROM {notes} WHERE about = {self._dialect.mark(1)} AND note <> ''"
+        metadata_table, about = await self.metadata_location(table)
+        sql = f"SELECT name, note FROM {metadata_table} WHERE about = {self._dialect.mark(1)} AND note <> ''"
 
         async def read(connection: SqlConnection) -> dict[str, str]:
             return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
@@ -74,16 +74,16 @@ class SqlCatalog(Catalog):
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         dialect = self._dialect
-        notes, about = await self.place_of_notes(table)
-        sql = f"INSERT INTO {notes} (about, name, note) VALUES ({dialect.marks(3)}) "
+        metadata_table, about = await self.metadata_location(table)
+        sql = f"INSERT INTO {metadata_table} (about, name, note) VALUES ({dialect.marks(3)}) "
         sql += dialect.on_conflict(["about", "name"], ["note"])
 
         def write(connection: SqlConnection) -> Awaitable[int]:
             return connection.change(sql, [about, name, text])
 
         if isinstance(await self.ask(write, NO_TABLE), Result):
-            columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.note_type}"
-            await self.create_once(f"{notes} ({columns}, PRIMARY KEY (about, name))")
+            columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.metadata_column_type}"
+            await self.create_once(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
             await self.ask(write)
 
     async def create_once(self, definition: str) -> None:
@@ -93,9 +93,9 @@ class SqlCatalog(Catalog):
 
     async def delete_note(self, table: str, name: str) -> None:
         """Delete a metadata entry. Without the DELETE privilege, set it to an empty string, which counts as deleted."""
-        notes, about = await self.place_of_notes(table)
+        metadata_table, about = await self.metadata_location(table)
         where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
-        delete, empty = f"DELETE FROM {notes} {where}", f"UPDATE {notes} SET note = '' {where}"
+        delete, empty = f"DELETE FROM {metadata_table} {where}", f"UPDATE {metadata_table} SET note = '' {where}"
         deleted = await self.ask(lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED)
         if isinstance(deleted, Result) and deleted.error == NOT_ALLOWED:
             await self.ask(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
@@ -287,7 +287,7 @@ class SqlCatalog(Catalog):
         rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
         return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
 
-    async def place_of_notes(self, table: str) -> tuple[str, str]:
+    async def metadata_location(self, table: str) -> tuple[str, str]:
         """Return the qualified name of the metadata table, and the key under which it stores ``table``."""
         name = await self._name(table)
         return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)

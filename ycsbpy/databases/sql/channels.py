@@ -147,7 +147,7 @@ class Channels(Connector[SqlChannel]):
         failover."""
         error = self.error_of(code, text, autocommit_effect, is_reversible=is_reversible)
         if error is not None and self.renewals.is_sign(error.result):
-            self.renewals.note_sign(server, error.result.detail)
+            self.renewals.record_failover_error(server, error.result.detail)
         return error
 
     def error_of(

@@ -143,7 +143,7 @@ class Dialect(Connector[SqlConnection]):
     most_parameters: ClassVar[int]
     analyze: ClassVar[str]
     """The SQL command that updates a table's statistics, without the table name."""
-    note_type: ClassVar[str]
+    metadata_column_type: ClassVar[str]
     """The column type for long metadata texts."""
     find_schema: ClassVar[str]
     """A query that returns a row if the schema named by its parameter exists."""

@@ -1,4 +1,4 @@
-"""Manages tables in TiKV. A table is a key prefix, and its metadata is stored as records in ``NOTES``."""
+"""Manages tables in TiKV. A table is a key prefix, and its metadata is stored as records in ``METADATA_TABLE``."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Result, Row
 
-__all__ = ["NOTES", "TikvCatalog"]
+__all__ = ["METADATA_TABLE", "TikvCatalog"]
 
-NOTES = "ycsbpy.tables"
+METADATA_TABLE = "ycsbpy.tables"
 """The table that stores the metadata of all other tables.
 
 The key ``TABLE`` holds the manifest, ``TABLE/load-…`` a load's checkpoint, and ``TABLE:NAME`` any other entry. Table
@@ -65,12 +65,14 @@ class TikvCatalog(Catalog):
         return {name: text for name, text in {"": manifest, **progress, **others}.items() if text}
 
     async def _read(self, table: str, name: str) -> str:
-        return _text(self._require_answer(await self._call(self._driver.read, NOTES, _key(table, name), None)).row)
+        return _text(
+            self._require_answer(await self._call(self._driver.read, METADATA_TABLE, _key(table, name), None)).row
+        )
 
     async def _scan(self, table: str, prefix: str) -> dict[str, str]:
         start, texts = _bytes(prefix), {}
         while True:
-            found = await self._call(self._driver.scan, NOTES, start, _PAGE, None)
+            found = await self._call(self._driver.scan, METADATA_TABLE, start, _PAGE, None)
             if self._require_answer(found).keys is None:
                 return {name: await self._read(table, name) for name in self._known()}
             keys = found.keys or ()
@@ -83,28 +85,30 @@ class TikvCatalog(Catalog):
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         self._require_answer(
-            await self._call(self._driver.insert, NOTES, _key(table, name), {self._first_field(): text.encode()})
+            await self._call(
+                self._driver.insert, METADATA_TABLE, _key(table, name), {self._first_field(): text.encode()}
+            )
         )
 
     def _first_field(self) -> str:
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._require_answer(await self._call(self._driver.delete, NOTES, _key(table, name)))
+        self._require_answer(await self._call(self._driver.delete, METADATA_TABLE, _key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
         behind."""
-        skip, manifest = len(NOTES) + 1, _note_key(table)
+        skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
-        async def notes(found: list[bytes]) -> list[bytes]:
+        async def select_entries(found: list[bytes]) -> list[bytes]:
             return [key for key in found if key == manifest or _name(table, key[skip:])]
 
         with _as_cluster_error():
             async with keys_of(self._settings()) as keys:
-                await keys.delete(*_range(_note_key(f"{table}/load-")), notes)
-                await keys.delete(manifest, manifest + b"\0", notes)
-                await keys.delete(*_range(_note_key(f"{table}:")), notes)
+                await keys.delete(*_range(_full_metadata_key(f"{table}/load-")), select_entries)
+                await keys.delete(manifest, manifest + b"\0", select_entries)
+                await keys.delete(*_range(_full_metadata_key(f"{table}:")), select_entries)
 
     async def is_empty(self, table: str) -> bool:
         found = await self._call(self._driver.scan, table, b"", 1, None)
@@ -213,8 +217,8 @@ def _range(prefix: bytes) -> tuple[bytes, bytes]:
     return prefix, prefix[:-1] + bytes([prefix[-1] + 1])
 
 
-def _note_key(name: str) -> bytes:
-    return _bytes(f"{NOTES}:{name}")
+def _full_metadata_key(name: str) -> bytes:
+    return _bytes(f"{METADATA_TABLE}:{name}")
 
 
 def _bytes(text: str) -> bytes:

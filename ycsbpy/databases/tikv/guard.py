@@ -90,11 +90,11 @@ class Guard:
         is_sign = not (self.cluster.is_embedded and self.is_own())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
-        note = asyncio.get_running_loop().call_later(_QUIET_S, self.say, waiting)
+        timer = asyncio.get_running_loop().call_later(_QUIET_S, self.say, waiting)
         try:
             signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
         finally:
-            note.cancel()
+            timer.cancel()
         if signs.found:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"

@@ -51,11 +51,11 @@ async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, s
     lines = []
     if (deleted.keys - deleted.with_versions) * max(value_bytes, _KEY_BYTES) >= _WORTH_COMPACTING:
         waiting = f"compacting the table's range on {counted(len(deleted.stores), 'store')} …"
-        note = asyncio.get_running_loop().call_later(_QUIET_S, say, waiting)
+        timer = asyncio.get_running_loop().call_later(_QUIET_S, say, waiting)
         try:
             failures = await _compact(deleted, settings)
         finally:
-            note.cancel()
+            timer.cancel()
         lines += _about_space(failures)
         if "" in failures.values():
             await _let_pd_learn(deleted.keys * value_bytes, settings, say)

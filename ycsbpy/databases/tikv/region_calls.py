@@ -301,7 +301,7 @@ class RegionCalls:
 
     async def _answer(self, attempt: _Attempt) -> Any:
         """Await an attempt's response. Return ``None`` if the attempt was abandoned because the leader changed."""
-        timer = asyncio.get_running_loop().call_later(_LATE_S, self._note_late, attempt)
+        timer = asyncio.get_running_loop().call_later(_LATE_S, self._mark_overdue, attempt)
         try:
             return await attempt.rpc
         except asyncio.CancelledError:
@@ -313,7 +313,7 @@ class RegionCalls:
             timer.cancel()
             self._late.discard(attempt)
 
-    def _note_late(self, attempt: _Attempt) -> None:
+    def _mark_overdue(self, attempt: _Attempt) -> None:
         self._late.add(attempt)
         if self._search is None or self._search.done():
             self._search = asyncio.create_task(self._find_new_leaders())

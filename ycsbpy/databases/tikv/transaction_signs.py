@@ -16,7 +16,7 @@ from contextlib import suppress
 from os.path import commonprefix
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.tikv.catalog import NOTES
+from ycsbpy.databases.tikv.catalog import METADATA_TABLE
 from ycsbpy.databases.tikv.errors import store_failure
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import UnimplementedError
@@ -42,7 +42,7 @@ _ALWAYS = 8
 """The number of Regions that are scanned even after the time budget is spent, because this machine may be busy."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
-_NOTES = (memcomparable(f"{NOTES}:".encode()), memcomparable(f"{NOTES};".encode()))
+_METADATA_RANGE = (memcomparable(f"{METADATA_TABLE}:".encode()), memcomparable(f"{METADATA_TABLE};".encode()))
 _OF_TIDB = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
 """Matches the start of TiDB's table keys and encoded metadata keys, such as ``mDB:1``."""
 _OF_A_TABLE = re.compile(rb"[^\0-\x1f:]+:")
@@ -155,13 +155,13 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
 
 async def _first_version(calls: RegionCalls, region: Bounds, deadline: float) -> bytes | None:
     """Return the first MVCC key in a Region, skipping ycsbpy's own metadata."""
-    (start, end), (notes, behind_notes) = region, _NOTES
+    (start, end), (metadata_start, metadata_end) = region, _METADATA_RANGE
     key = await _first_commit(calls, start, deadline)
-    if key is None or not notes <= key < behind_notes:
+    if key is None or not metadata_start <= key < metadata_end:
         return key
-    if end and end <= behind_notes:
+    if end and end <= metadata_end:
         return None
-    return await _first_commit(calls, behind_notes, deadline)
+    return await _first_commit(calls, metadata_end, deadline)
 
 
 async def _first_commit(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:

@@ -26,7 +26,9 @@ __all__ = ["comparison_report"]
 
 _KINDS = {Speed.SLOWER: "bad", Speed.FASTER: "good"}
 _RESULTS = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
-_NOTE = "New against old, with its interval. If an interval crosses the bold line, there may be no change."
+_CHANGE_CHART_CAPTION = (
+    "New against old, with its interval. If an interval crosses the bold line, there may be no change."
+)
 _MOST_CURVES = 10
 _LONGEST_HEADLINE = 70
 
@@ -54,7 +56,7 @@ def comparison_report(
     if chart := _curves(comparison, old, new):
         parts.append(f"<h2>Latencies of each run</h2>\n{chart}")
     if chart := _changes(comparison):
-        parts.append(f'<h2>Change of each percentile</h2>\n<p class="soft">{_NOTE}</p>\n{chart}')
+        parts.append(f'<h2>Change of each percentile</h2>\n<p class="soft">{_CHANGE_CHART_CAPTION}</p>\n{chart}')
     return file_page(page_title(subject, title, kind), "\n".join(parts))
 
 

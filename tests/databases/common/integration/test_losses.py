@@ -125,7 +125,7 @@ async def lose_everything(table):
 
 async def lose_the_last_writes(table):
     [name] = users.users_of(table)
-    await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.notes[name]), "written_s": 1.0}))
+    await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.metadata[name]), "written_s": 1.0}))
 
 
 @on_all

@@ -97,7 +97,7 @@ def loaded(server, table, tmp_path, monkeypatch):
 
 def contents(place):
     async def read(driver, table):
-        return table.notes, [await driver.read(table.name, b"user%d" % number, None) for number in range(6)]
+        return table.metadata, [await driver.read(table.name, b"user%d" % number, None) for number in range(6)]
 
     config = make_config({**place.properties, "fieldcount": 1}, extra=driver_properties(place.database))
     return ask(place.database, config, None, read, None)

@@ -40,7 +40,7 @@ class BatchLog(NamedTuple):
 
     @classmethod
     async def of(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> BatchLog:
-        metadata_table, name = await catalog.place_of_notes(table)
+        metadata_table, name = await catalog.metadata_location(table)
         return cls(dialect, catalog, metadata_table, f"blocks of {hashlib.sha256(name.encode()).hexdigest()[:32]}")
 
     async def read(self) -> LoadLog:

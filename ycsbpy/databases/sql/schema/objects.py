@@ -131,14 +131,14 @@ class Objects(ABC):
         keys = set(map(key_of, objects))
         return {key_of(each): each for each in found if key_of(each) in keys}
 
-    async def same(self, noted: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def same(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         """Return the keys of the objects whose current identity matches their recorded identity."""
-        return [key for key, identity in present.items() if noted.get(key) == identity]
+        return [key for key, identity in present.items() if recorded.get(key) == identity]
 
-    async def still_there(self, noted: Collection[DatabaseObject]) -> list[DatabaseObject]:
+    async def still_there(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
         """Return the recorded objects that still exist and have not been replaced."""
-        present = await self.find_again(noted)
-        then = {key_of(each): each.identity for each in noted}
+        present = await self.find_again(recorded)
+        then = {key_of(each): each.identity for each in recorded}
         same = set(await self.same(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 

@@ -52,8 +52,8 @@ class SqlTables(OwnTables):
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
         return {name: table.identity for name, table in (await self._objects.tables(names)).items()}
 
-    async def proven(self, noted: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        return await self._objects.same(noted, present)
+    async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+        return await self._objects.same(recorded, present)
 
     def lasting_identity(self, identity: str) -> str:
         return self._objects.lasting_identity(identity)
@@ -74,8 +74,8 @@ class SqlTables(OwnTables):
     def guard(self, rights: Rights) -> Guard:
         return ScriptGuard(rights, self._objects)
 
-    async def proven_objects(self, noted: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        return await self._objects.still_there(noted)
+    async def proven_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        return await self._objects.still_there(recorded)
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         if not objects:
@@ -102,9 +102,9 @@ class SqlTables(OwnTables):
     async def definitions_in(self, texts: Sequence[str]) -> Definitions:
         return await find_definitions(texts, self._objects)
 
-    async def other_notes(self, table: str, name: str) -> dict[str, str]:
-        notes, about = await self._catalog.place_of_notes(table)
-        rows = await self._rows(f"SELECT about, note FROM {notes} WHERE name = {self._dialect.mark(1)}", name)
+    async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
+        metadata_table, about = await self._catalog.metadata_location(table)
+        rows = await self._rows(f"SELECT about, note FROM {metadata_table} WHERE name = {self._dialect.mark(1)}", name)
         return {row[0]: row[1] for row in rows if row[0] != about}
 
     @abstractmethod

@@ -79,7 +79,7 @@ class ScriptGuard(Guard):
             await self._open_ledger()
             self._single_reader = ScriptReader(syntax, self._state, self._routines)
         reader = ScriptReader(syntax, self._state, self._routines) if is_script else self._single_reader
-        statements = [each for each in map(reader.read, steps) if not (is_script and each.is_about_notes)]
+        statements = [each for each in map(reader.read, steps) if not (is_script and each.targets_metadata_table)]
         is_strict = is_script and purpose is not Purpose.BEFORE_DROP
         for statement in statements:
             if reason := (is_script and statement.objection) or self._way_out(statement, is_strict=is_strict):
@@ -92,13 +92,13 @@ class ScriptGuard(Guard):
             if reason := await self._mixes_owners(statement) or await self._hidden_rename(statement):
                 raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
         may_remove_any = purpose is Purpose.BEFORE_RUN and not is_script
-        await self._note_mistaken_tables(mentions, found)
+        await self._record_colliding_tables(mentions, found)
         for statement in statements:
             if reason := "" if may_remove_any else await self._harm(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._mistaken_write(self._writes_of(statement)):
                 raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
-        await self._note_planned(mentions)
+        await self._record_planned_objects(mentions)
         return [each for each in statements if may_remove_any or not self._skip_replication(each)]
 
     async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
@@ -179,7 +179,7 @@ class ScriptGuard(Guard):
                 names.update(map(unquoted, tokens))
         return ""
 
-    async def _note_mistaken_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
+    async def _record_colliding_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
         """Record the user's existing tables that the scenario tries to create, with ``IF NOT EXISTS`` or by catching
         the error."""
         ledger, refused = self._ledger, self._refused_creations
@@ -220,7 +220,7 @@ class ScriptGuard(Guard):
                 )
         return ""
 
-    async def _note_planned(self, mentions: Sequence[Mention]) -> None:
+    async def _record_planned_objects(self, mentions: Sequence[Mention]) -> None:
         planned = [
             each.placeholder()
             for each in mentions
@@ -228,8 +228,8 @@ class ScriptGuard(Guard):
             if (each.action.table or each.action.name) not in self.rights.names
             if not self._ledger.names_users_object(each)
         ]
-        if planned and self.rights.note_planned is not None:
-            await self.rights.note_planned(planned)
+        if planned and self.rights.save_planned_objects is not None:
+            await self.rights.save_planned_objects(planned)
 
     def _way_out(self, statement: Statement, *, is_strict: bool) -> str:
         """Return a rejection reason if a statement drops or leaves the URL's database; otherwise an empty string.
@@ -326,13 +326,13 @@ class ScriptGuard(Guard):
     async def sending(self, statement: Statement) -> None:
         """Record a statement before it is sent, because the server may complete it even if ycsbpy is killed."""
         self._has_run_code |= statement.runs_code
-        if self.rights.note_sent is None or statement.verb not in ("create", "alter"):
+        if self.rights.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
             return
         tables = [each for each in mentions_of(statement, CREATING) if each.action.family == "table"]
         if not any(map(self._ledger.names_users_object, tables)):  # or a resumed load would claim the table
             self.rights.sent.add(_checksum(statement))
             async with self._lock:
-                await self.rights.note_sent()
+                await self.rights.save_ddl_checksums()
 
     def succeeded(self, statement: Statement) -> None:
         self._ledger.record(mentions_of(statement), is_certain=not statement.runs_code)

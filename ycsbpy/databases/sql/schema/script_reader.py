@@ -45,7 +45,7 @@ class Statement(NamedTuple):
     """Whether the statement executes dynamic SQL that may be destructive."""
     objection: str
     """The reason why the statement is never allowed in a script, or an empty string."""
-    is_about_notes: bool
+    targets_metadata_table: bool
     replication_setting: str
     """The replication setting that the statement changes, if any."""
 
@@ -68,7 +68,7 @@ class ScriptReader:
         if syntax.is_mysql and "/*" in step.text:
             plain = actions_of(tokens_of(step.text, syntax, runs_comments=False), is_mysql=True)
             actions += [action for action in plain if action.verb in REMOVING | {Verb.ENTERS}]
-        is_about_notes = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
+        targets_metadata_table = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
         is_block = words[0] in _BLOCKS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
         builds_removal = False
         for action in actions:
@@ -89,7 +89,7 @@ class ScriptReader:
             runs_code=is_block or (words[0] == "select" and ("into" in words or bool(actions))),
             builds_removal=builds_removal,
             objection=self._objection(tokens, words),
-            is_about_notes=is_about_notes,
+            targets_metadata_table=targets_metadata_table,
             replication_setting=_replication_setting(words),
         )
         self._follow_settings(tokens, words)

@@ -118,7 +118,7 @@ class MarkTypes:
             types = yield from _Choice(self, kinds, is_in_transaction).types()
             if types is None:
                 break
-            self._note(kinds, types)
+            self._store_types(kinds, types)
         if is_in_transaction:
             yield Question(b"RELEASE SAVEPOINT " + _SAVEPOINT)
 
@@ -147,7 +147,7 @@ class MarkTypes:
                 kinds[mark] = Kind(kind)
         return kinds if is_missing else None
 
-    def _note(self, kinds: Sequence[Kind], types: Sequence[int]) -> None:
+    def _store_types(self, kinds: Sequence[Kind], types: Sequence[int]) -> None:
         """Store the chosen types. ``NULL`` gets the type of the parameter's first value, so it needs no separate
         prepared statement."""
         for mark, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
