@@ -297,7 +297,7 @@ cdef class Access:
         return self.send(self.write_one(CallKind.write, key, value, ttl))
 
     def put_many(self, pairs, *, ttl=None):
-        return self.send(self.write_many(checked_pairs(pairs), self.life(ttl)))
+        return self.send(self.write_many(checked_pairs(pairs), self.checked_ttl(ttl)))
 
     def delete(self, key):
         return self.delete_many((key,))
@@ -331,7 +331,7 @@ cdef class Access:
             pending.call.transaction = alone
         return self.caller.send(pending)
 
-    cdef uint64_t life(self, ttl) except? 1:
+    cdef uint64_t checked_ttl(self, ttl) except? 1:
         if ttl is None:
             return self.ttl
         if self.is_txn and ttl:
@@ -391,17 +391,17 @@ cdef class Access:
     cdef _Pending write_one(self, CallKind kind, key, value, ttl):
         check(key, "key")
         check(value, "value")
-        cdef uint64_t life = self.life(ttl)
+        cdef uint64_t checked_ttl = self.checked_ttl(ttl)
         cdef _Pending pending = self.make(kind, NOTHING)
-        pending.call.ttl = life
+        pending.call.ttl = checked_ttl
         self.add_write(pending.call, key, value)
         return pending
 
-    cdef _Pending write_many(self, dict writes, uint64_t life):
+    cdef _Pending write_many(self, dict writes, uint64_t checked_ttl):
         if not writes:
             return DONE
         cdef _Pending pending = self.make(CallKind.write, NOTHING)
-        pending.call.ttl = life
+        pending.call.ttl = checked_ttl
         for key, value in writes.items():
             self.add_write(pending.call, key, value)
         return pending
@@ -466,7 +466,7 @@ cdef class Transaction:
         check(key, "key")
         check(value, "value")
         self.check_open()
-        self.access.life(ttl)
+        self.access.checked_ttl(ttl)
         self.writes[key] = value
         if self.own is not None:
             self.own.update({key: value})
@@ -474,7 +474,7 @@ cdef class Transaction:
 
     def put_many(self, pairs, *, ttl=None):
         self.check_open()
-        self.access.life(ttl)
+        self.access.checked_ttl(ttl)
         self.write(checked_pairs(pairs))
         return DONE
 

@@ -10,7 +10,7 @@ from ycsbpy.databases.tidb.pre_split import _key_at
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently
 from ycsbpy.scenario.config import configured
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,13 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
     def plan(name):
         config = configured([name], properties.split()).for_command(command)
         settings = config.everything() | dict.fromkeys(["table", "workload", "scenario.checksum"])
-        return settings, config.warnings, config.has_order, life_of(config).tables, life_of(config).key_ranges()
+        return (
+            settings,
+            config.warnings,
+            config.has_order,
+            lifecycle_for(config).tables,
+            lifecycle_for(config).key_ranges(),
+        )
 
     assert plan(str(copy)) == plan(model)
 

@@ -8,7 +8,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import Database, database_of
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.deletion import Deletion, Dropped
-from ycsbpy.tables.which_life import life_of, open_table
+from ycsbpy.tables.which_life import lifecycle_for, open_table
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -57,11 +57,11 @@ async def _check(database: Database, say: Say) -> None:
 
 async def _question(database: Database, say: Say, *, all_keys: bool) -> str:
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
-    life = life_of(database.config)
-    if life.needs_proof and database.capabilities.own_tables is not None:
+    lifecycle = lifecycle_for(database.config)
+    if lifecycle.needs_proof and database.capabilities.own_tables is not None:
         async with database.ready_to_drop(say) as (driver, config):
-            if (table := life.open_table(driver, config)) is not None:
-                return await life.drop_question(table)
+            if (table := lifecycle.open_table(driver, config)) is not None:
+                return await lifecycle.drop_question(table)
     return database.drop_question(all_keys=all_keys)
 
 

@@ -17,7 +17,7 @@ from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -74,7 +74,7 @@ def _advice(state: SweepState, plan: Plan) -> str:
 
     A scenario's tables have fixed names, so those of an unfinished sweep must be dropped first.
     """
-    if not state.tables or not any(life_of(case.config).tables for case in plan.cases):
+    if not state.tables or not any(lifecycle_for(case.config).tables for case in plan.cases):
         return "write another --out"
     flags = " and with ".join(f"--table {state.table_name(table)}" for table in state.tables.values())
     return f"run ycsbpy drop with this database and scenario and with {flags}, and then write another --out"

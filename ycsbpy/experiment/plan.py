@@ -35,7 +35,7 @@ from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
 from ycsbpy.scenario.workers_property import WORKERS, workers_of
 from ycsbpy.tables.description import manifest_properties
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted, seconds
 
 if TYPE_CHECKING:
@@ -187,7 +187,7 @@ class Case:
     @cached_property
     def table_names(self) -> set[str]:
         """The fixed table names in a scenario's statements, which the ``table`` property does not affect."""
-        return set(life_of(self.config).tables)
+        return set(lifecycle_for(self.config).tables)
 
     @property
     def has_external_tables(self) -> bool:
@@ -197,7 +197,7 @@ class Case:
     @cached_property
     def has_unnamed_tables(self) -> bool:
         """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
-        if self.table_names or not life_of(self.config).has_schema:
+        if self.table_names or not lifecycle_for(self.config).has_schema:
             return False
         return database_of(self.database, self.config).capabilities.own_tables is not None
 

@@ -20,7 +20,7 @@ from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.report.variants import name_of
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
 from ycsbpy.workload.registry import make_workload
@@ -93,7 +93,7 @@ class Tables:
         if self.key[case] in self._told:
             return
         self._told.add(self.key[case])
-        names = sorted(life_of(config).tables)
+        names = sorted(lifecycle_for(config).tables)
         line = f"using your {printable(', '.join(names), 400) or _tables_text(case, config.text('table'))}"
         if size := {name: text for name, text in config.everything().items() if config.origin(name) == USERS_TABLES}:
             line += f" with {printable(name_of(size), 400)}"

@@ -11,7 +11,7 @@ from ycsbpy.jobs.existing_table import ask, fetch_manifest, fetch_table_config, 
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, Manifest, is_explicit
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -55,7 +55,9 @@ def check_names_are_free(case: Case, config: Config) -> None:
     names."""
     existing = "the tables" if _has_loaded_unnamed(case, config) else ""
     if case.table_names:
-        existing = ask(case.database, config, None, lambda _, table: life_of(config).loaded_tables_text(table), "")
+        existing = ask(
+            case.database, config, None, lambda _, table: lifecycle_for(config).loaded_tables_text(table), ""
+        )
     if existing:
         raise UsageError(
             f"the sweep has to load data of its own, and does not replace {existing} of your load; run ycsbpy drop "
@@ -103,7 +105,7 @@ def has_table(case: Case, config: Config, name: str) -> bool:
 def _has_loaded_unnamed(case: Case, config: Config) -> bool:
     if not case.has_unnamed_tables:
         return False
-    return ask(case.database, config, None, lambda _, table: life_of(config).has_loaded_unnamed(table), False)
+    return ask(case.database, config, None, lambda _, table: lifecycle_for(config).has_loaded_unnamed(table), False)
 
 
 def _changes(before: Config, after: Config) -> dict[str, str]:

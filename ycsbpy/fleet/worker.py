@@ -86,14 +86,14 @@ class Worker:
     async def serve(self) -> None:
         """Wait for a shard assignment, run it, and send the result to the parent."""
         IS_WORKER.set(True)
-        signs_of_life = asyncio.create_task(self._stay_alive())
+        heartbeats = asyncio.create_task(self._stay_alive())
         try:
             if (order := await self._order.get()) is not None:
                 self._tell(messages.Result(_without_sent_windows(await self._perform(order))))
         except Exception as error:  # noqa: BLE001  the parent reports it
             self._tell(messages.Failed(_sendable(error)))
         finally:
-            signs_of_life.cancel()
+            heartbeats.cancel()
 
     def _tell(self, message: messages.ToParent) -> None:
         self._send(messages.pack(message))

@@ -17,7 +17,7 @@ from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somewhere
 from ycsbpy.report.recording import check_outputs
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -110,7 +110,7 @@ def with_advice(job: Job, document: Document) -> Document:
     is_lost = has_problem(document.problems, Kind.TABLE_LOST)
     if is_lost or not uses_metadata(job.database, job.config, job.driver):
         return document
-    advice = _ADVICE_FOR_SCENARIO if life_of(job.workload).needs_proof else _ADVICE
+    advice = _ADVICE_FOR_SCENARIO if lifecycle_for(job.workload).needs_proof else _ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _ADVICE_AFTER_MISTAKE
     return replace(document, warnings=(*document.warnings, advice))

@@ -20,7 +20,7 @@ from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import settings_of, without_namesakes
@@ -227,7 +227,7 @@ class Job:
         chosen = self.config.non_default()
         if self.command == "run" and self.settings.operations is None:
             chosen.pop("operationcount", None)
-        for name in life_of(self.workload).unused_defaults(self.database, self.driver):
+        for name in lifecycle_for(self.workload).unused_defaults(self.database, self.driver):
             chosen.pop(name, None)
         return chosen
 

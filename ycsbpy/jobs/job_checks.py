@@ -18,7 +18,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def check_job(
     database.check_job(job, warn)
     _check_dropdata(job, warn)
     refuse_impossible_checks(job, is_worker=has_client)
-    for warning in life_of(job.workload).warnings(job.database, capabilities):
+    for warning in lifecycle_for(job.workload).warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         place = database.address() or "server that its own properties name"
@@ -74,7 +74,7 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
     capabilities, workload = capabilities_of(driver), job.workload
     _check_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
-    life_of(workload).check_calls(capabilities, intent)
+    lifecycle_for(workload).check_calls(capabilities, intent)
     if job.outputs.history:
         check_recordable(driver)
     plan = phase_plans(job, load_first=False)[-1]
@@ -108,7 +108,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         verifies=job.existing_data,
         database=job.database,
     )
-    return life_of(job.workload).complete_intent(intent)
+    return lifecycle_for(job.workload).complete_intent(intent)
 
 
 def _check_dropdata(job: Job, warn: Say) -> None:

@@ -30,7 +30,7 @@ from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ async def run_phases(
                 await _load_first(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             share = running.start.share if running.is_worker and running.start is not None else None
-            await stop.unless_requested(life_of(workload).begin_run(job, driver, table, running.say, share))
+            await stop.unless_requested(lifecycle_for(workload).begin_run(job, driver, table, running.say, share))
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)
@@ -118,7 +118,7 @@ async def _load_first(
     async with steps_in_order(running, load):
         await _run_unmeasured(running, plan, load, driver, clock)
     if not running.stop.reason:
-        await running.stop.unless_requested(life_of(load).finish_load(driver, None, running.say))
+        await running.stop.unless_requested(lifecycle_for(load).finish_load(driver, None, running.say))
 
 
 async def _run_unmeasured(
@@ -153,9 +153,9 @@ async def _begin_keeping_progress(
     job = running.job
     if job.command != "load" or not job.follows_properties or table is None:
         return None
-    keeper = running.keeper = life_of(workload).progress_keeper(job, table)
+    keeper = running.keeper = lifecycle_for(workload).progress_keeper(job, table)
     connection_log().listeners.append(keeper.disturbances.server_lost)
-    if life_of(workload).needs_proof and not table.is_cached:
+    if lifecycle_for(workload).needs_proof and not table.is_cached:
         keeper.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
         keeper.needs_quiet = not keeper.has_log
     if can_find_holes(job.config, workload) or keeper.has_log or keeper.needs_quiet:

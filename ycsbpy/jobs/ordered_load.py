@@ -12,7 +12,7 @@ from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.load_in_steps import StepsKeeper
 from ycsbpy.tables.outage import retry_after_outage
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ _CONNECTIONS_BROKE = "connections broke at the end of the load"
 @asynccontextmanager
 async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
     """Within the context, start each load step only after all workers have completed the previous step."""
-    load = life_of(workload).ordered_load
+    load = lifecycle_for(workload).ordered_load
     if load is None or load.order is None:
         yield
         return
@@ -72,7 +72,7 @@ async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder)
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
     """Call ``after_load`` on the first worker once all records are written, and then mark the load complete."""
     job, keeper = running.job, running.keeper
-    load = life_of(job.workload).ordered_load
+    load = lifecycle_for(job.workload).ordered_load
     if load is None:
         return
     has_failed = any(problem.exit_code for problem in running.problems)
@@ -93,7 +93,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
 
 async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
     """Verify the batch log and call ``after_load``. Return a problem if the load is incomplete."""
-    keeper, life = running.keeper, life_of(running.job.workload)
+    keeper, lifecycle = running.keeper, lifecycle_for(running.job.workload)
     has_log = keeper is not None and keeper.has_log
 
     def failure(error: YcsbpyError) -> Problem:
@@ -106,14 +106,14 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
         try:
-            await life.finish_load(driver, table, running.say)
+            await lifecycle.finish_load(driver, table, running.say)
         except ClusterError as error:
-            if not life.can_retry_finish():
+            if not lifecycle.can_retry_finish():
                 return failure(error)
             raise
         if keeper is None or keeper.disturbances.servers_lost == servers_lost:
             return None
-        if has_log and life.can_retry_finish() and load_backoff(running.job.config):
+        if has_log and lifecycle.can_retry_finish() and load_backoff(running.job.config):
             raise ClusterError(_CONNECTIONS_BROKE)  # a failover may have lost batches or indexes
         await keeper.take_back(keeper.part.end - 1)
         return _incomplete(running, f"{_CONNECTIONS_BROKE}; load --resume continues it")

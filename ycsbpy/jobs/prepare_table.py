@@ -16,7 +16,7 @@ from ycsbpy.tables.load_check import LoadCheck
 from ycsbpy.tables.losses import loss_after
 from ycsbpy.tables.table import Table
 from ycsbpy.tables.users import Presence, using
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -45,17 +45,17 @@ async def prepared_table(running: RunningJob, database: Database, ready: Ready) 
 
 async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Presence | None:
     job, driver, table, presence = running.job, ready.driver, ready.table, None
-    life = life_of(job.workload)
+    lifecycle = lifecycle_for(job.workload)
     if table is not None and job.drops:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
-        stack.push_async_callback(life.end_writes, table)
+        stack.push_async_callback(lifecycle.end_writes, table)
         presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
-        await life.create_table(table)
+        await lifecycle.create_table(table)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
     if job.command == "load" or ready.is_new:
-        await life.begin_load(job, driver, table, running.say)
+        await lifecycle.begin_load(job, driver, table, running.say)
     await database.prepare(running, driver)
     return presence
 

@@ -26,7 +26,7 @@ from ycsbpy.tables.insert_position import first_free
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.loaded_records import check_records, lacks_all_records
 from ycsbpy.tables.users import User, check_not_dropped, check_not_used
-from ycsbpy.tables.which_life import life_of, open_table
+from ycsbpy.tables.which_life import lifecycle_for, open_table
 from ycsbpy.workload.core import CoreWorkload, on_records, records_of
 from ycsbpy.workload.given_table import keep_given_table
 
@@ -132,7 +132,7 @@ async def check_server(running: RunningJob, database: Database, ready: Ready, st
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
     if table is not None and job.command == "load":
-        await life_of(job.workload).check_load(job, table)
+        await lifecycle_for(job.workload).check_load(job, table)
     workload = job.workload
     if job.command == "run" and not ready.is_new:
         workload = await _on_existing_records(running, driver, table)

@@ -10,7 +10,7 @@ from ycsbpy.measure.long_work import telling_time
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts
 from ycsbpy.tables.outage import retry_after_outage
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,7 +33,7 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
         if table.is_lost or await _others_are_loading(table, config):
             return
         with telling_time(say, "updating the statistics, which may wait for a lock:", _FIRST_S):
-            await retry_after_outage(partial(life_of(config).analyze, table, say), table, config, say)
+            await retry_after_outage(partial(lifecycle_for(config).analyze, table, say), table, config, say)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
 

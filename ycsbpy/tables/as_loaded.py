@@ -12,7 +12,7 @@ from ycsbpy.tables.description import CREATED, DELETES, MANIFEST_ENTRY, Manifest
 from ycsbpy.tables.extent import end_of_records
 from ycsbpy.tables.insert_position import exist
 from ycsbpy.tables.inserted_records import end_of_inserts
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.registry import CORE_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
     manifest remains. It is ignored if sample reads find the user's keys, but not the manifest's keys.
     """
     if table.manifest is None:
-        config = await life_of(config).complete_without_manifest(table, config)
+        config = await lifecycle_for(config).complete_without_manifest(table, config)
     try:
         return await _complete_by_table(driver, table, config)
     except PropertyError:

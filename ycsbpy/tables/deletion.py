@@ -19,7 +19,7 @@ from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, Manifest
 from ycsbpy.tables.own_records import OwnRecords
 from ycsbpy.tables.users import Presence, User, using
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -88,14 +88,14 @@ class Deletion:
     """Drops one table, keeping unrelated keys that share its prefix. The table's metadata must have been read."""
 
     def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
-        self._life = life_of(config)
+        self._lifecycle = lifecycle_for(config)
         keyprefix, stored = config.text("keyprefix"), table.manifest
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
         self.start = _bytes(inner)
-        has_own_tables = self._life.drops_recorded_objects(table)
+        has_own_tables = self._lifecycle.drops_recorded_objects(table)
         created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
         if created is not None and (created.tables or created.objects) and not has_own_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
@@ -105,7 +105,7 @@ class Deletion:
         self._records = OwnRecords(named, stored)
         self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario
-        self._pattern = None if all_keys or has_own_tables else self._life.key_pattern(of_load=True)
+        self._pattern = None if all_keys or has_own_tables else self._lifecycle.key_pattern(of_load=True)
         self._knows_operations = False
         self._learning = asyncio.Lock()
         self._takes_any = False
@@ -153,7 +153,7 @@ class Deletion:
 
     async def _delete_without_marker(self) -> None:
         try:
-            self.result.remarks = await self._life.drop(self._table, self)
+            self.result.remarks = await self._lifecycle.drop(self._table, self)
         except ClusterError as error:
             self._is_untouched = await self._has_deleted_nothing(error)
             raise
@@ -167,7 +167,7 @@ class Deletion:
         await table.write(DROPPING, json.dumps(FORMAT.marker))
         self._is_untouched = False
         try:
-            self.result.remarks = await self._life.drop(table, self)
+            self.result.remarks = await self._lifecycle.drop(table, self)
         except BaseException as error:
             if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
                 self._is_untouched = True
@@ -266,7 +266,7 @@ class Deletion:
         """
         async with self._learning:
             if not self._knows_operations:
-                self._pattern = await asyncio.to_thread(self._life.key_pattern, of_load=False)
+                self._pattern = await asyncio.to_thread(self._lifecycle.key_pattern, of_load=False)
                 self._takes_any = self._may_take_any and self._pattern is None
                 self._knows_operations = True
 

@@ -1,7 +1,7 @@
 """The hooks through which jobs plan, prepare, load, resume, check and drop a workload's data.
 
-``Life`` implements them for numbered records in one table, as in the core workload and ``Workload`` classes.
-``ScenarioLife`` overrides some for scenarios. Only ``life_of`` tests which kind a workload is.
+``DataLifecycle`` implements them for numbered records in one table, as in the core workload and ``Workload`` classes.
+``ScenarioLifecycle`` overrides some for scenarios. Only ``lifecycle_for`` tests which kind a workload is.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     from ycsbpy.tables.load_proof import Rest
     from ycsbpy.tables.work import Share, Work
 
-__all__ = ["Life"]
+__all__ = ["DataLifecycle"]
 
 
-class Life:
+class DataLifecycle:
     """The data management hooks that differ between YCSB workloads and scenarios.
 
     A ``table`` argument is ``None`` if the data do not outlive the job.

@@ -18,7 +18,7 @@ from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
 from ycsbpy.tables.state import Condition, state_of
 from ycsbpy.tables.users import check_not_dropped
-from ycsbpy.tables.which_life import life_of, open_table
+from ycsbpy.tables.which_life import lifecycle_for, open_table
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
@@ -83,7 +83,7 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
     Other shards check only the metadata, because the first shard may be resetting the tables.
     """
     looks_at_tables = table.uses_metadata and job.settings.shard.index == 0
-    if looks_at_tables and (changes := life_of(job.workload).schema_changes(table)):
+    if looks_at_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
         report(make_problem(Kind.SCHEMA_CHANGED, changes))
     state = await state_of(table, job.config, records, looks_at_tables=looks_at_tables)
     if state.condition is Condition.FOREIGN:
@@ -159,7 +159,7 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
 async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     """Reject or warn about a table with no recorded load. Reads of absent keys would make the run look fast."""
     is_empty = await table.is_empty()
-    text = life_of(job.workload).not_loaded_text(table, is_empty=is_empty)
+    text = lifecycle_for(job.workload).not_loaded_text(table, is_empty=is_empty)
     _report_or_raise(
         job,
         report,

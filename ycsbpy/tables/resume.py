@@ -20,7 +20,7 @@ from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects, suspects_of_resume
 from ycsbpy.tables.refill import can_find_holes, kept_records
 from ycsbpy.tables.users import check_not_dropped
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config = _with_manifest(config, manifest)
     stored = stored_parts(table, config)
     parts = [part for part in stored.values() if part is not None]
-    await life_of(config).check_resume(table, config)
+    await lifecycle_for(config).check_resume(table, config)
     same = [part for part in parts if part.recordcount == config._end_of_load()]  # noqa: SLF001  ours
     if not same:  # machines that share a load may each have their own recordcount
         manifest.taken(config, {"recordcount": manifest.properties["recordcount"]}, _ADVICE_TO_KEEP)
@@ -61,7 +61,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config = _with_range(config, same, parts)
     own = Part.of(config)
     start = min(own.end, _next_record(config, own, parts))
-    if (rest := await life_of(config).proven_rest(table, own, start)) is not None:
+    if (rest := await lifecycle_for(config).proven_rest(table, own, start)) is not None:
         return _config_for_rest(table, config, own, start, rest)
     if start > own.first:
         if await _are_all_gone(driver, table, config, own._replace(next=start)):

@@ -23,7 +23,7 @@ from ycsbpy.scenario.unmeasured import call_once
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, MANIFEST_ENTRY
 from ycsbpy.tables.emptied_note import record_load_end, record_run_end, record_run_start
-from ycsbpy.tables.life import Life
+from ycsbpy.tables.life import DataLifecycle
 from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
 from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
 from ycsbpy.tables.ownership import Inventory
@@ -55,13 +55,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Share, Work
 
-__all__ = ["ScenarioLife"]
+__all__ = ["ScenarioLifecycle"]
 
 _FINAL_METADATA_TIMEOUT_S = 60.0
 """The timeout for the final metadata update, for which Redis may have to scan all keys."""
 
 
-class ScenarioLife(Life):
+class ScenarioLifecycle(DataLifecycle):
     needs_proof = True
     _after_load_guard: Guard | None = None
 

@@ -1,4 +1,4 @@
-"""Selects the ``Life`` for a workload. Scenario support is imported only when it is needed."""
+"""Selects the ``DataLifecycle`` for a workload. Scenario support is imported only when it is needed."""
 
 from __future__ import annotations
 
@@ -6,29 +6,29 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.life import Life
+from ycsbpy.tables.life import DataLifecycle
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["life_of", "open_table"]
+__all__ = ["lifecycle_for", "open_table"]
 
 
-def life_of(source: Workload | Config) -> Life:
+def lifecycle_for(source: Workload | Config) -> DataLifecycle:
     """Return the data lifecycle hooks for a workload, or for the workload that a configuration names."""
     config = source if isinstance(source, Config) else getattr(source, "config", None)
     if not isinstance(config, LoadConfig):
-        return Life()
+        return DataLifecycle()
 
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.scenario_life import ScenarioLife
+    from ycsbpy.tables.scenario_life import ScenarioLifecycle
 
     workload = config.make_workload(0) if source is config else source
-    return ScenarioLife(workload) if isinstance(workload, ScenarioWorkload) else Life()
+    return ScenarioLifecycle(workload) if isinstance(workload, ScenarioWorkload) else DataLifecycle()
 
 
 def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
     """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
-    return life_of(config).open_table(driver, config, name)
+    return lifecycle_for(config).open_table(driver, config, name)

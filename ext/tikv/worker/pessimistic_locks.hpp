@@ -58,7 +58,7 @@ class PessimisticLocks {
         const kvproto::Locking locking{call.transaction.primary,
                                        txn.start_ts,
                                        txn.for_update_ts,
-                                       life_ms(client.sent_ns - client.start_ns),
+                                       lock_ttl_for_age_ms(client.sent_ns - client.start_ns),
                                        call.transaction.last_locked.empty() && call.count == 1,
                                        call.kind == CallKind::lock};
         kvproto::commands::kv_lock(out, region.context(), locking, txn.locking,
@@ -97,19 +97,20 @@ class PessimisticLocks {
     void renew_locks(const CallTransaction& given, std::int64_t now) {
         Transaction beat;
         beat.start_ts = given.start_ts;
-        beat.renewal_ms = life_ms(now - given.began_ns);
+        beat.renewal_ms = lock_ttl_for_age_ms(now - given.began_ns);
         self().new_helper(beat, {given.primary});
     }
 
   private:
-    static constexpr std::int64_t kLifeNs = 20'000'000'000;
+    static constexpr std::int64_t kMaxLockTtlNs = 20'000'000'000;
     static constexpr std::int64_t kSpareNs = 3'000'000'000;  ///< how long a lock outlasts a short timeout
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     /// The time to live of a lock, which counts from the start of its transaction.
-    [[nodiscard]] std::uint64_t life_ms(std::int64_t age_ns) noexcept {
-        return static_cast<std::uint64_t>(age_ns + std::min(kLifeNs, self()._plan.timeout_ns + kSpareNs)) / 1'000'000;
+    [[nodiscard]] std::uint64_t lock_ttl_for_age_ms(std::int64_t age_ns) noexcept {
+        return static_cast<std::uint64_t>(age_ns + std::min(kMaxLockTtlNs, self()._plan.timeout_ns + kSpareNs)) /
+               1'000'000;
     }
 
     void lock_rest(Client& client, std::uint32_t index, std::int64_t now) {

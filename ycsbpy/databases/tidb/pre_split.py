@@ -14,7 +14,7 @@ from ycsbpy.config.properties import MAX_PRE_SPLIT
 from ycsbpy.databases.mysql.design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.job_checks import intent_of
-from ycsbpy.tables.which_life import life_of
+from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 from ycsbpy.workload.boundaries import (
     SCATTER_S,
@@ -57,7 +57,7 @@ def check_pre_split(job: Job) -> None:
     if not intent_of(job, lambda _: None, is_new=False).is_scenario:
         check_load_keys(job.workload)
         return
-    if not (tables := life_of(job.workload).key_ranges()):
+    if not (tables := lifecycle_for(job.workload).key_ranges()):
         raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")
     if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT:
         raise job.config.error(
@@ -73,7 +73,7 @@ def check_server_splits(driver: MysqlDriver) -> None:
 async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
     """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
     the load works regardless."""
-    if tables := life_of(job.workload).key_ranges():
+    if tables := lifecycle_for(job.workload).key_ranges():
         return await _split_scenario(job, driver, tables)
     layout = await driver.catalog().look_at(job.workload.table)
     if not layout.key.is_primary:

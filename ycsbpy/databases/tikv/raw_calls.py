@@ -60,7 +60,9 @@ class RawCalls(RegionCalls):
         whole = self.codec.key(key)
 
         def request() -> kvrpcpb.RawPutRequest:
-            return kvrpcpb.RawPutRequest(key=whole, value=value, ttl=self._life(ttl), cf=self._family, for_cas=atomic)
+            return kvrpcpb.RawPutRequest(
+                key=whole, value=value, ttl=self._effective_ttl(ttl), cf=self._family, for_cas=atomic
+            )
 
         await self.run(Call("RawPut", kvrpcpb.RawPutResponse, request, write=True), whole, deadline)
 
@@ -95,12 +97,12 @@ class RawCalls(RegionCalls):
     ) -> None:
         """Write all pairs. If this fails, some may have been written."""
         values = {self.codec.key(key): value for key, value in pairs.items()}
-        life = self._life(ttl)
+        ttl_s = self._effective_ttl(ttl)
 
         async def put(group: Sequence[bytes]) -> None:
             def request() -> kvrpcpb.RawBatchPutRequest:
                 made = kvrpcpb.RawBatchPutRequest(
-                    cf=self._family, ttl=life, ttls=[life] if life else [], for_cas=atomic
+                    cf=self._family, ttl=ttl_s, ttls=[ttl_s] if ttl_s else [], for_cas=atomic
                 )
                 made.pairs.extend(kvrpcpb.KvPair(key=key, value=values[key]) for key in group)
                 return made
@@ -138,7 +140,7 @@ class RawCalls(RegionCalls):
             previous_not_exist=expected is None,
             previous_value=expected,
             cf=self._family,
-            ttl=self._life(ttl),
+            ttl=self._effective_ttl(ttl),
         )
         answer = await self.run(Call("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), whole, deadline)
         return answer.succeed, None if answer.previous_not_exist else answer.previous_value
@@ -178,7 +180,7 @@ class RawCalls(RegionCalls):
         answer = await self.run(call, start, deadline)
         return next((pair.key for pair in answer.kvs if start <= pair.key < end), None)
 
-    def _life(self, ttl: int | None) -> int:
+    def _effective_ttl(self, ttl: int | None) -> int:
         return self._ttl if ttl is None else ttl
 
     def _read(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["PessimisticLocks"]
 
 _FIRST_PAUSE_S = 0.01
-_LIFE_S = 20.0
+_LOCK_TTL_S = 20.0
 _SPARE_S = 3.0
 """The maximum time by which a lock outlives its transaction's deadline."""
 _DEADLOCK = Failure("deadlock", Proof.ATTEMPT_DEAD, "it waited long for a lock while it held that of a later key")
@@ -98,7 +98,7 @@ class PessimisticLocks:
 
     def _ttl_ms(self) -> int:
         """Return the TTL for a new or renewed lock, counted from the start of the transaction."""
-        end = min(self._loop.time() + _LIFE_S, self._deadline + _SPARE_S)
+        end = min(self._loop.time() + _LOCK_TTL_S, self._deadline + _SPARE_S)
         return round(1000 * (end - self._began))
 
     def _request(self, key: bytes) -> kvrpcpb.PessimisticLockRequest:
