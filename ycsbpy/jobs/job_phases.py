@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.recording import Recording
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
@@ -75,13 +75,13 @@ async def run_phases(
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)
-        keeper = None if stop.reason else await _begin_keeping_progress(running, workload, table)
-        if keeper is not None and table is not None and keeper.earlier:
-            await _fill_holes(running, keeper, table, driver, clock)
+        checkpointer = None if stop.reason else await _begin_keeping_progress(running, workload, table)
+        if checkpointer is not None and table is not None and checkpointer.earlier:
+            await _fill_holes(running, checkpointer, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.recorded(driver)
             refused = RefusedCalls(table, stop)
-            observer = running.observer if keeper is None else Observers(running.observer, keeper, refused)
+            observer = running.observer if checkpointer is None else Observers(running.observer, checkpointer, refused)
             sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
             async with steps_in_order(running, workload):
                 summary = await job.measure(
@@ -98,11 +98,11 @@ async def run_phases(
 
 async def _end_load(running: RunningJob, summary: Summary, refused: RefusedCalls) -> None:
     """Store the load's final checkpoint. Without checkpoints, warn if broken connections may have lost records."""
-    if (keeper := running.keeper) is not None:
-        await keeper.end(summary)
+    if (checkpointer := running.checkpointer) is not None:
+        await checkpointer.end(summary)
         refused.check(summary)
         if summary.accounting.ok == summary.accounting.planned:
-            await running.stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
+            await running.stop.unless_requested(checkpointer.ensure_stored(running.say, running.warn))
     elif has_problem(summary.problems, Kind.CONNECTIONS_LOST):
         text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
         running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
@@ -146,31 +146,29 @@ async def _run_unmeasured(
         running.warn(line)
 
 
-async def _begin_keeping_progress(
-    running: RunningJob, workload: Workload, table: Table | None
-) -> ProgressKeeper | None:
+async def _begin_keeping_progress(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
     """Write the manifest and return the checkpointer. Return ``None`` unless the job loads a persistent table."""
     job = running.job
     if job.command != "load" or not job.follows_properties or table is None:
         return None
-    keeper = running.keeper = lifecycle_for(workload).progress_keeper(job, table)
-    connection_log().listeners.append(keeper.disturbances.server_lost)
+    checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
+    connection_log().listeners.append(checkpointer.disturbances.server_lost)
     if lifecycle_for(workload).needs_proof and not table.is_cached:
-        keeper.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
-        keeper.needs_quiet = not keeper.has_log
-    if can_find_holes(job.config, workload) or keeper.has_log or keeper.needs_quiet:
-        table.load = keeper.disturbances
+        checkpointer.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
+        checkpointer.needs_quiet = not checkpointer.has_log
+    if can_find_holes(job.config, workload) or checkpointer.has_log or checkpointer.needs_quiet:
+        table.load = checkpointer.disturbances
     if table.uses_metadata:
-        await running.stop.unless_requested(keeper.begin(job.seed, running.say, running.warn))
-    return keeper
+        await running.stop.unless_requested(checkpointer.begin(job.seed, running.say, running.warn))
+    return checkpointer
 
 
 async def _fill_holes(
-    running: RunningJob, keeper: ProgressKeeper, table: Table, driver: Driver | SyncDriver, clock: SystemClock
+    running: RunningJob, checkpointer: Checkpointer, table: Table, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
     job = running.job
-    refill = await running.stop.unless_requested(plan_refill(job, driver, table, keeper, running.say))
+    refill = await running.stop.unless_requested(plan_refill(job, driver, table, checkpointer, running.say))
     if refill is None:
         return
     running.warn(

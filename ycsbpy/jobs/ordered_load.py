@@ -10,7 +10,7 @@ from ycsbpy.config.outages import load_backoff
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
-from ycsbpy.tables.load_in_steps import StepsKeeper
+from ycsbpy.tables.load_in_steps import StepCheckpointer
 from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
@@ -60,7 +60,7 @@ async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder)
             is_complete = await order.run_step(kind)
             if kind == load.kinds[-1]:
                 return
-            is_in_doubt = running.keeper is not None and running.keeper.is_in_doubt
+            is_in_doubt = running.checkpointer is not None and running.checkpointer.is_in_doubt
             if not await running.agree(is_complete and not is_in_doubt) and not running.stop.reason:
                 running.stop.request(INCOMPLETE_STEP)
             if running.stop.reason:
@@ -71,7 +71,7 @@ async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder)
 
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
     """Call ``after_load`` on the first worker once all records are written, and then mark the load complete."""
-    job, keeper = running.job, running.keeper
+    job, checkpointer = running.job, running.checkpointer
     load = lifecycle_for(job.workload).ordered_load
     if load is None:
         return
@@ -86,23 +86,23 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     problem = await _finish_once(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
-    if await running.agree(problem is None) and isinstance(keeper, StepsKeeper):
-        await keeper.finish()
-        await running.stop.unless_requested(keeper.ensure_stored(running.say, running.warn))
+    if await running.agree(problem is None) and isinstance(checkpointer, StepCheckpointer):
+        await checkpointer.finish()
+        await running.stop.unless_requested(checkpointer.ensure_stored(running.say, running.warn))
 
 
 async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
     """Verify the batch log and call ``after_load``. Return a problem if the load is incomplete."""
-    keeper, lifecycle = running.keeper, lifecycle_for(running.job.workload)
-    has_log = keeper is not None and keeper.has_log
+    checkpointer, lifecycle = running.checkpointer, lifecycle_for(running.job.workload)
+    has_log = checkpointer is not None and checkpointer.has_log
 
     def failure(error: YcsbpyError) -> Problem:
         return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
-        servers_lost = 0 if keeper is None else keeper.disturbances.servers_lost
-        if isinstance(keeper, StepsKeeper) and (gone := await keeper.take_back_lost_blocks()):
+        servers_lost = 0 if checkpointer is None else checkpointer.disturbances.servers_lost
+        if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.take_back_lost_blocks()):
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
         try:
@@ -111,11 +111,11 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
             if not lifecycle.can_retry_finish():
                 return failure(error)
             raise
-        if keeper is None or keeper.disturbances.servers_lost == servers_lost:
+        if checkpointer is None or checkpointer.disturbances.servers_lost == servers_lost:
             return None
         if has_log and lifecycle.can_retry_finish() and load_backoff(running.job.config):
             raise ClusterError(_CONNECTIONS_BROKE)  # a failover may have lost batches or indexes
-        await keeper.take_back(keeper.part.end - 1)
+        await checkpointer.take_back(checkpointer.part.end - 1)
         return _incomplete(running, f"{_CONNECTIONS_BROKE}; load --resume continues it")
 
     try:

@@ -74,8 +74,8 @@ async def _conclude(running: RunningJob, ready: Ready, presence: Presence | None
     """After the last phase, check for lost records. After a load, also finish it and update the table statistics."""
     job, table, summary, stop = running.job, ready.table, running.phases[-1], running.stop
     problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
-    if problem is None and table is not None and presence is not None and running.keeper is not None:
-        check = LoadCheck(job, ready.driver, table, running.keeper, summary)
+    if problem is None and table is not None and presence is not None and running.checkpointer is not None:
+        check = LoadCheck(job, ready.driver, table, running.checkpointer, summary)
         await stop.unless_requested(check.perform(presence, running.say))
         problem = check.problem()
     if problem is not None:

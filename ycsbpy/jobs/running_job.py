@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.stop import StopSignal
-    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.load_progress import Checkpointer
 
 __all__ = ["RunningJob", "not_written"]
 
@@ -53,7 +53,7 @@ class RunningJob:
     """Whether the measured phase has run."""
     begins_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
-    keeper: ProgressKeeper | None = None
+    checkpointer: Checkpointer | None = None
     """Stores the checkpoints of a load into a persistent table."""
     cluster: dict[str, str] = field(default_factory=dict)
     driver: dict[str, str] = field(default_factory=dict)

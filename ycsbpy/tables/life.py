@@ -12,7 +12,7 @@ from ycsbpy.config.settings import is_cache
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.tables.description import DELETES, DROPPING
 from ycsbpy.tables.load_parts import Part
-from ycsbpy.tables.load_progress import ProgressKeeper
+from ycsbpy.tables.load_progress import Checkpointer
 from ycsbpy.tables.table import Table
 
 if TYPE_CHECKING:
@@ -91,9 +91,9 @@ class DataLifecycle:
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Create anything else that the load needs, such as a scenario's schema."""
 
-    def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
+    def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
         """Create the checkpointer for a load."""
-        return ProgressKeeper(table, job.config, job.workload)
+        return Checkpointer(table, job.config, job.workload)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or

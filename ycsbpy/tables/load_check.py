@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.users import Presence
     from ycsbpy.tables.work import Work
@@ -44,9 +44,9 @@ class LoadCheck:
     """Checks a finished load for lost records. If it is cancelled, ``problem`` reports the findings so far."""
 
     def __init__(
-        self, job: Work, driver: Driver | SyncDriver, table: Table, keeper: ProgressKeeper, summary: Summary
+        self, job: Work, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, summary: Summary
     ) -> None:
-        self._job, self._driver, self._table, self._keeper = job, driver, table, keeper
+        self._job, self._driver, self._table, self._checkpointer = job, driver, table, checkpointer
         self._is_complete = summary.accounting.ok == summary.accounting.planned
         self._has_errors = bool(summary.errors or (summary.attempts and "timeout" in summary.attempts.failed))
         self._share_gone = 0.0
@@ -55,13 +55,13 @@ class LoadCheck:
 
     async def perform(self, presence: Presence, say: Callable[[str], None]) -> None:
         job, table = self._job, self._table
-        if self._keeper.needs_quiet:
+        if self._checkpointer.needs_quiet:
             await presence.look_between_beats()
             table.load = None
-            if self._keeper.is_in_doubt:
-                await self._keeper.take_back(self._keeper.part.first)
+            if self._checkpointer.is_in_doubt:
+                await self._checkpointer.take_back(self._checkpointer.part.first)
             return
-        if self._keeper.has_order:  # the batch log is read when all workers have finished
+        if self._checkpointer.has_order:  # the batch log is read when all workers have finished
             table.load, self._why_unchecked = None, ""
             return
         if table.is_lost or expires(job.config, job.workload):
@@ -83,7 +83,7 @@ class LoadCheck:
             table.load = None
 
     async def _read_sample(self) -> None:
-        part = self._keeper.part
+        part = self._checkpointer.part
         written = range(part.record_at(0), part.end, part.shards * part.batch)
         for pause_s in _LAG_S:
             await asyncio.sleep(pause_s)
@@ -93,10 +93,10 @@ class LoadCheck:
                 return
 
     async def _search(self, say: Callable[[str], None]) -> None:
-        job, keeper, disturbances = self._job, self._keeper, self._keeper.disturbances
-        earlier = await kept_records(self._driver, self._table, job.workload, keeper.earlier)
-        records = Acknowledged(keeper.part, [*earlier, *disturbances.acknowledged()])
-        if keeper.has_log:
+        job, checkpointer, disturbances = self._job, self._checkpointer, self._checkpointer.disturbances
+        earlier = await kept_records(self._driver, self._table, job.workload, checkpointer.earlier)
+        records = Acknowledged(checkpointer.part, [*earlier, *disturbances.acknowledged()])
+        if checkpointer.has_log:
             await self._read_log(records, say)
             return
 
@@ -110,7 +110,7 @@ class LoadCheck:
             await self._despite_outage(find_holes, say)
             if servers_lost == disturbances.servers_lost:
                 break
-        await keeper.replace_suspects(self._holes.ranges)
+        await checkpointer.replace_suspects(self._holes.ranges)
 
     async def _despite_outage(self, call: Callable[[], Awaitable[T]], say: Callable[[str], None]) -> T:
         """Await ``call``, retrying after an outage only if the load has written all its records."""
@@ -118,32 +118,34 @@ class LoadCheck:
 
     async def _read_log(self, records: Acknowledged, say: Callable[[str], None]) -> None:
         """Find lost records in the batch log, and rewind the checkpoint unless the log shows that none is lost."""
-        keeper = self._keeper
-        proven_until = keeper.part.first
+        checkpointer = self._checkpointer
+        proven_until = checkpointer.part.first
         try:
             log = await self._despite_outage(self._table.load_log, say)
             assert log is not None
-            for hole in filter(None, map(records.ranks, log.missing(range(keeper.earlier.start, keeper.part.end)))):
+            for hole in filter(
+                None, map(records.ranks, log.missing(range(checkpointer.earlier.start, checkpointer.part.end)))
+            ):
                 self._holes.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
                 self._holes.missing += len(hole)
-            proven_until = self._holes.ranges[0].start if self._holes else keeper.part.end
+            proven_until = self._holes.ranges[0].start if self._holes else checkpointer.part.end
         finally:
-            if proven_until < keeper.part.end:
-                await keeper.take_back(proven_until)
+            if proven_until < checkpointer.part.end:
+                await checkpointer.take_back(proven_until)
 
     def _is_allowed(self, missing: float, count: int) -> bool:
         return is_explicit(self._job.config, "allowmisses") and may_miss(self._job, missing, count)
 
     def problem(self) -> Problem | None:
         """Return the problem to report if records were lost or could not be checked, or ``None``."""
-        job, table, part = self._job, self._table, self._keeper.part
-        if self._keeper.is_in_doubt and not table.is_lost:
+        job, table, part = self._job, self._table, self._checkpointer.part
+        if self._checkpointer.is_in_doubt and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._remedy("repeats the whole load if that is harmless, or says how to start over")
             return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or expires(job.config, job.workload):
             return None
-        disturbances = self._keeper.disturbances
+        disturbances = self._checkpointer.disturbances
         is_disturbed = disturbances.servers_lost > 0 or disturbances.has_lost_metadata
         if self._holes:
             self._holes.is_exact &= not self._why_unchecked
@@ -160,9 +162,9 @@ class LoadCheck:
         """Return a problem if connections broke during the load, and its records could not be checked."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
-        if not numbers_its_records(self._job.workload) and not self._keeper.has_log:
-            first = self._keeper.part.record_at(0)
-            if all(place.stop <= first + 1 for place in self._keeper.disturbances.suspects.places):
+        if not numbers_its_records(self._job.workload) and not self._checkpointer.has_log:
+            first = self._checkpointer.part.record_at(0)
+            if all(place.stop <= first + 1 for place in self._checkpointer.disturbances.suspects.places):
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
             return make_problem(

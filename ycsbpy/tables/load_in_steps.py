@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, cast
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.tables.load_parts import PREFIX, first_missing
-from ycsbpy.tables.load_progress import FORMAT, ProgressKeeper, stored_parts
+from ycsbpy.tables.load_progress import FORMAT, Checkpointer, stored_parts
 from ycsbpy.tables.load_proof import how_to_start_anew
 
 if TYPE_CHECKING:
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.table import Table
 
-__all__ = ["StepsKeeper", "added_steps_text", "check_same_steps", "unfinished_steps_text"]
+__all__ = ["StepCheckpointer", "added_steps_text", "check_same_steps", "unfinished_steps_text"]
 
 
-class StepsKeeper(ProgressKeeper):
+class StepCheckpointer(Checkpointer):
     """The checkpointer for a multi-step load. The load stays incomplete until ``finish`` confirms ``after_load``."""
 
     has_order = True

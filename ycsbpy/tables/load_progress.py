@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ProgressKeeper", "stored_parts", "stored_suspects", "suspects_of_resume"]
+__all__ = ["Checkpointer", "stored_parts", "stored_suspects", "suspects_of_resume"]
 
 FORMAT = Format("load progress", 2, key="format")
 """The checkpoint format. Version 1 is the list ``[first, next]``, identified only by the hash in the entry's name."""
@@ -90,7 +90,7 @@ def suspects_of_resume(table: Table, config: Config, start: int) -> Suspects:
     return (stored_suspects(table, parts) + ends).before(start)
 
 
-class ProgressKeeper(Silent):
+class Checkpointer(Silent):
     """Observes a load, and periodically stores its checkpoint in the table's metadata."""
 
     has_order = False

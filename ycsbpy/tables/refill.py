@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.holes import Holes
     from ycsbpy.tables.load_parts import Part
-    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Work
     from ycsbpy.workload.base import Workload
@@ -52,7 +52,7 @@ async def kept_records(driver: Driver | SyncDriver, table: Table, workload: Work
 
 
 async def plan_refill(
-    job: Work, driver: Driver | SyncDriver, table: Table, keeper: ProgressKeeper, say: Callable[[str], None]
+    job: Work, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, say: Callable[[str], None]
 ) -> Refill | None:
     """Search this shard's previously loaded records, and plan the loads that rewrite the lost ones.
 
@@ -60,13 +60,13 @@ async def plan_refill(
     """
     if not can_find_holes(job.config, job.workload):
         return None
-    kept = await kept_records(driver, table, job.workload, keeper.earlier)
-    search = HoleSearch(driver, job.workload, Acknowledged(keeper.part, kept), stretch_of(job.settings), say)
-    holes = await search.find_all(keeper.disturbances.suspects)
-    if not keeper.disturbances.servers_lost:  # otherwise, the suspect ranges are read again after the load
-        await keeper.replace_suspects(holes.ranges)
+    kept = await kept_records(driver, table, job.workload, checkpointer.earlier)
+    search = HoleSearch(driver, job.workload, Acknowledged(checkpointer.part, kept), stretch_of(job.settings), say)
+    holes = await search.find_all(checkpointer.disturbances.suspects)
+    if not checkpointer.disturbances.servers_lost:  # otherwise, the suspect ranges are read again after the load
+        await checkpointer.replace_suspects(holes.ranges)
     loads = [
-        _load_of(job.config, keeper.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start)
+        _load_of(job.config, checkpointer.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start)
         for hole in holes.ranges
         for run in kept
         if hole.start < run.stop and run.start < hole.stop

@@ -24,7 +24,7 @@ from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, MANIFEST_ENTRY
 from ycsbpy.tables.emptied_note import record_load_end, record_run_end, record_run_start
 from ycsbpy.tables.life import DataLifecycle
-from ycsbpy.tables.load_in_steps import StepsKeeper, check_same_steps
+from ycsbpy.tables.load_in_steps import StepCheckpointer, check_same_steps
 from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
 from ycsbpy.tables.ownership import Inventory
 from ycsbpy.tables.scenario_drop import ScenarioDrop
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.own_tables import Guard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.load_parts import Part
-    from ycsbpy.tables.load_progress import ProgressKeeper
+    from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Share, Work
@@ -180,10 +180,10 @@ class ScenarioLifecycle(DataLifecycle):
         else:
             await wait_until_created(own.inventory, say)
 
-    def progress_keeper(self, job: Work, table: Table) -> ProgressKeeper:
+    def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
         if self.ordered_load is not None:
-            return StepsKeeper(table, self.ordered_load)
-        return super().progress_keeper(job, table)
+            return StepCheckpointer(table, self.ordered_load)
+        return super().make_checkpointer(job, table)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         if not self._config.has_after_load:

@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables import holes, load_check
-from ycsbpy.tables.load_progress import ProgressKeeper
+from ycsbpy.tables.load_progress import Checkpointer
 
 SHAPE = {"recordcount": 400, "insertorder": "ordered", "fieldcount": 1, "threadcount": 4}
 HOLE = [200, 203, 204]
@@ -39,11 +39,11 @@ def losing(server, table, monkeypatch):
             patched.setattr(keeper.disturbances, "_position", lambda: 210)
             connection_log().lost("the server")
         await asyncio.to_thread(lose, server, table, HOLE)
-        monkeypatch.setattr(ProgressKeeper, "end", end)
+        monkeypatch.setattr(Checkpointer, "end", end)
         await end(keeper, summary)
 
-    end = ProgressKeeper.end
-    monkeypatch.setattr(ProgressKeeper, "end", end_with_loss)
+    end = Checkpointer.end
+    monkeypatch.setattr(Checkpointer, "end", end_with_loss)
 
 
 def is_whole(server, table, records=400):

@@ -16,7 +16,7 @@ import ycsbpy
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables import analysis, load_check, losses, users
 from ycsbpy.tables.deletion import Deletion
-from ycsbpy.tables.load_progress import ProgressKeeper
+from ycsbpy.tables.load_progress import Checkpointer
 
 NONE = {"readproportion": 0, "updateproportion": 0}
 DELETES = {**NONE, "deleteproportion": 1}
@@ -139,8 +139,8 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
         await end(keeper, summary)
         await loss(keeper._table)
 
-    end = ProgressKeeper.end
-    monkeypatch.setattr(ProgressKeeper, "end", end_with_loss)
+    end = Checkpointer.end
+    monkeypatch.setattr(Checkpointer, "end", end_with_loss)
     monkeypatch.setattr(users.Presence, "beat", lambda _: asyncio.sleep(0))
     monkeypatch.setattr(users, "BEAT_S", 0.05)
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
@@ -212,8 +212,8 @@ def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
         await end(keeper, summary)
         await lose_everything(keeper._table)
 
-    end = ProgressKeeper.end
-    monkeypatch.setattr(ProgressKeeper, "end", end_with_eviction)
+    end = Checkpointer.end
+    monkeypatch.setattr(Checkpointer, "end", end_with_eviction)
     assert "Metadata evicted" in said(server, "load", table=table, allowmisses="100%", **SHAPE)
     lose(server, table, range(25))
     reads = {"table": table, "requestdistribution": "sequential", "operationcount": 100}
