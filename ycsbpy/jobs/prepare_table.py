@@ -15,7 +15,7 @@ from ycsbpy.tables.inserted_records import noting_inserts
 from ycsbpy.tables.load_check import LoadCheck
 from ycsbpy.tables.losses import loss_after
 from ycsbpy.tables.table import Table
-from ycsbpy.tables.users import Presence, using
+from ycsbpy.tables.users import Heartbeat, using
 from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
@@ -36,28 +36,28 @@ async def prepared_table(running: RunningJob, database: Database, ready: Ready) 
     If a stop was requested, the table may not have been prepared.
     """
     async with AsyncExitStack() as stack:
-        presence = await running.stop.unless_requested(_prepare(running, database, ready, stack))
+        heartbeat = await running.stop.unless_requested(_prepare(running, database, ready, stack))
         yield
         if running.ran:
-            await _conclude(running, ready, presence)
+            await _conclude(running, ready, heartbeat)
             await run_checks_after(running, ready.driver)
 
 
-async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Presence | None:
-    job, driver, table, presence = running.job, ready.driver, ready.table, None
+async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Heartbeat | None:
+    job, driver, table, heartbeat = running.job, ready.driver, ready.table, None
     lifecycle = lifecycle_for(job.workload)
     if table is not None and job.drops:
         await drop_data(job, table, running.say)
     if table is not None and job.writes:
         stack.push_async_callback(lifecycle.end_writes, table)
-        presence = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
+        heartbeat = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
         await lifecycle.create_table(table)
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
     if job.command == "load" or ready.is_new:
         await lifecycle.begin_load(job, driver, table, running.say)
     await database.prepare(running, driver)
-    return presence
+    return heartbeat
 
 
 async def drop_data(job: Job, table: Table, say: Say) -> None:
@@ -70,13 +70,13 @@ async def drop_data(job: Job, table: Table, say: Say) -> None:
     await table.refresh()
 
 
-async def _conclude(running: RunningJob, ready: Ready, presence: Presence | None) -> None:
+async def _conclude(running: RunningJob, ready: Ready, heartbeat: Heartbeat | None) -> None:
     """After the last phase, check for lost records. After a load, also finish it and update the table statistics."""
     job, table, summary, stop = running.job, ready.table, running.phases[-1], running.stop
     problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
-    if problem is None and table is not None and presence is not None and running.checkpointer is not None:
+    if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
         check = LoadCheck(job, ready.driver, table, running.checkpointer, summary)
-        await stop.unless_requested(check.perform(presence, running.say))
+        await stop.unless_requested(check.perform(heartbeat, running.say))
         problem = check.problem()
     if problem is not None:
         running.problems.append(problem)

@@ -18,7 +18,7 @@ from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, Manifest
 from ycsbpy.tables.own_records import OwnRecords
-from ycsbpy.tables.users import Presence, User, using
+from ycsbpy.tables.users import Heartbeat, User, using
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 
@@ -114,7 +114,7 @@ class Deletion:
         if named.is_scenario and stored is not None and stored.workload != named.workload:
             self._may_take_any = False
         self._table = table
-        self._presence: Presence | None = None
+        self._heartbeat: Heartbeat | None = None
         self._is_untouched = DROPPING not in table.metadata
         self._first_chosen: list[bytes] = []
         self._only_looks = False
@@ -131,9 +131,9 @@ class Deletion:
             if not table.metadata and await self._skips_drop_marker():
                 await self._delete_without_marker()
             else:
-                async with using(table, User("drop")) as self._presence:
+                async with using(table, User("drop")) as self._heartbeat:
                     await self._delete_keys()
-                    await self._presence.check()
+                    await self._heartbeat.check()
             self._is_untouched = False
             if table.uses_metadata:
                 await table.catalog.forget(table.name)
@@ -253,8 +253,8 @@ class Deletion:
                     result.kept += 1
                     stored_key = _bytes(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
-        if self._presence is not None:
-            await self._presence.check()
+        if self._heartbeat is not None:
+            await self._heartbeat.check()
         result.deleted += len(chosen)
         self._first_chosen = self._first_chosen or chosen
         return chosen

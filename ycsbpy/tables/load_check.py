@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.users import Presence
+    from ycsbpy.tables.users import Heartbeat
     from ycsbpy.tables.work import Work
 
 __all__ = ["LoadCheck"]
@@ -53,10 +53,10 @@ class LoadCheck:
         self._holes = Holes()
         self._why_unchecked = "the command was stopped"
 
-    async def perform(self, presence: Presence, say: Callable[[str], None]) -> None:
+    async def perform(self, heartbeat: Heartbeat, say: Callable[[str], None]) -> None:
         job, table = self._job, self._table
         if self._checkpointer.needs_quiet:
-            await presence.look_between_beats()
+            await heartbeat.look_between_beats()
             table.load = None
             if self._checkpointer.is_in_doubt:
                 await self._checkpointer.take_back(self._checkpointer.part.first)
@@ -72,7 +72,7 @@ class LoadCheck:
                     await self._read_sample()
         if table.load is None:
             return
-        await presence.look_between_beats()
+        await heartbeat.look_between_beats()
         try:
             if not table.is_lost and (self._share_gone or self._has_errors or table.load.suspects):
                 await self._search(say)

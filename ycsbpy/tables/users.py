@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.tables.work import Report
 
-__all__ = ["Presence", "User", "check_not_dropped", "check_not_used", "each_second", "users_of", "using"]
+__all__ = ["Heartbeat", "User", "check_not_dropped", "check_not_used", "each_second", "users_of", "using"]
 
 FORMAT = Format("user of a table", key="format")
 
@@ -150,7 +150,7 @@ def _refusal(table: Table, other: User, doing: str) -> UsageError:
     return UsageError(f"{table} is in use: {other} {doing}; wait for it or stop it, or use another --table")
 
 
-class Presence:
+class Heartbeat:
     """Maintains this command's heartbeat in the table's metadata.
 
     The heartbeat is read before it is renewed: if it has disappeared, records may have been lost too.
@@ -335,27 +335,27 @@ class Presence:
 @asynccontextmanager
 async def using(
     table: Table, user: User, report: Report = lambda _: None, stop: StopSignal | None = None
-) -> AsyncIterator[Presence]:
+) -> AsyncIterator[Heartbeat]:
     """Keep a heartbeat on the table within the context. Raises ``UsageError`` if another command conflicts.
 
     If the table is dropped or lost meanwhile, report a problem and request ``stop``.
     """
-    presence = Presence(table, user, report, stop or StopSignal())
+    heartbeat = Heartbeat(table, user, report, stop or StopSignal())
     if not table.uses_metadata:
-        yield presence
+        yield heartbeat
         return
     try:
-        await presence.write()
-        if user.command == "run" and presence.name not in table.known and connection_log().has_renewed:
+        await heartbeat.write()
+        if user.command == "run" and heartbeat.name not in table.known and connection_log().has_renewed:
             table.is_read_only = True  # as a replica is
-        async with each_second(presence.beat):
-            await presence.enter()
-            yield presence
+        async with each_second(heartbeat.beat):
+            await heartbeat.enter()
+            yield heartbeat
         if stop is not None and (table.is_cached or not stop.reason):
-            await presence.look(_READ_S)
+            await heartbeat.look(_READ_S)
     finally:
         progress = [name for name in table.written if table.is_lost and name.startswith(load_parts.PREFIX)]
-        await table.delete(presence.name, *progress)
+        await table.delete(heartbeat.name, *progress)
 
 
 @asynccontextmanager

@@ -141,7 +141,7 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
 
     end = Checkpointer.end
     monkeypatch.setattr(Checkpointer, "end", end_with_loss)
-    monkeypatch.setattr(users.Presence, "beat", lambda _: asyncio.sleep(0))
+    monkeypatch.setattr(users.Heartbeat, "beat", lambda _: asyncio.sleep(0))
     monkeypatch.setattr(users, "BEAT_S", 0.05)
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
