@@ -152,12 +152,12 @@ async def _begin_keeping_progress(running: RunningJob, workload: Workload, table
     if job.command != "load" or not job.follows_properties or table is None:
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
-    connection_log().listeners.append(checkpointer.disturbances.server_lost)
+    connection_log().listeners.append(checkpointer.failover_watch.server_lost)
     if lifecycle_for(workload).needs_proof and not table.is_cached:
         checkpointer.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
         checkpointer.needs_quiet = not checkpointer.has_log
     if can_find_holes(job.config, workload) or checkpointer.has_log or checkpointer.needs_quiet:
-        table.load = checkpointer.disturbances
+        table.load = checkpointer.failover_watch
     if table.uses_metadata:
         await running.stop.unless_requested(checkpointer.begin(job.seed, running.say, running.warn))
     return checkpointer

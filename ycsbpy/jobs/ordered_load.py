@@ -101,7 +101,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
-        servers_lost = 0 if checkpointer is None else checkpointer.disturbances.servers_lost
+        servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.servers_lost
         if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.take_back_lost_blocks()):
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
@@ -111,7 +111,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
             if not lifecycle.can_retry_finish():
                 return failure(error)
             raise
-        if checkpointer is None or checkpointer.disturbances.servers_lost == servers_lost:
+        if checkpointer is None or checkpointer.failover_watch.servers_lost == servers_lost:
             return None
         if has_log and lifecycle.can_retry_finish() and load_backoff(running.job.config):
             raise ClusterError(_CONNECTIONS_BROKE)  # a failover may have lost batches or indexes

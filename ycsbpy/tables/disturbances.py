@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Disturbances"]
+__all__ = ["FailoverWatch"]
 
 _STALL_NS = 500_000_000
 _WINDOWS_TO_NOTICE = 4
 """The number of time windows that a command may need to notice that its heartbeat was rolled back."""
 
 
-class Disturbances:
+class FailoverWatch:
     """Tracks the record ranges in which a restart or failover may have lost one load generator's writes.
 
     ``part`` is the range to load. If this process stalls for ``silent_s``, other commands consider it dead.

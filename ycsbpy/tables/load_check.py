@@ -93,9 +93,9 @@ class LoadCheck:
                 return
 
     async def _search(self, say: Callable[[str], None]) -> None:
-        job, checkpointer, disturbances = self._job, self._checkpointer, self._checkpointer.disturbances
+        job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
         earlier = await kept_records(self._driver, self._table, job.workload, checkpointer.earlier)
-        records = Acknowledged(checkpointer.part, [*earlier, *disturbances.acknowledged()])
+        records = Acknowledged(checkpointer.part, [*earlier, *failover_watch.acknowledged()])
         if checkpointer.has_log:
             await self._read_log(records, say)
             return
@@ -103,12 +103,12 @@ class LoadCheck:
         async def find_holes() -> None:
             search = HoleSearch(self._driver, job.workload, records, stretch_of(job.settings), say)
             self._holes = search.holes
-            await search.find_all(disturbances.suspects)
+            await search.find_all(failover_watch.suspects)
 
         for _ in range(_MOST_SEARCHES):  # a failover during the search can lose records that were just read
-            servers_lost = disturbances.servers_lost
+            servers_lost = failover_watch.servers_lost
             await self._despite_outage(find_holes, say)
-            if servers_lost == disturbances.servers_lost:
+            if servers_lost == failover_watch.servers_lost:
                 break
         await checkpointer.replace_suspects(self._holes.ranges)
 
@@ -145,8 +145,8 @@ class LoadCheck:
             return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or expires(job.config, job.workload):
             return None
-        disturbances = self._checkpointer.disturbances
-        is_disturbed = disturbances.servers_lost > 0 or disturbances.has_lost_metadata
+        failover_watch = self._checkpointer.failover_watch
+        is_disturbed = failover_watch.servers_lost > 0 or failover_watch.has_lost_metadata
         if self._holes:
             self._holes.is_exact &= not self._why_unchecked
             text = f"{self._holes}; {self._remedy('writes what is missing')}"
@@ -164,7 +164,7 @@ class LoadCheck:
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not numbers_its_records(self._job.workload) and not self._checkpointer.has_log:
             first = self._checkpointer.part.record_at(0)
-            if all(place.stop <= first + 1 for place in self._checkpointer.disturbances.suspects.places):
+            if all(place.stop <= first + 1 for place in self._checkpointer.failover_watch.suspects.places):
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
             return make_problem(

@@ -19,7 +19,7 @@ from ycsbpy.formats import Format
 from ycsbpy.measure.progress import Silent
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.description import DELETES, DROPPING, MANIFEST_ENTRY, Manifest, as_in_releases
-from ycsbpy.tables.disturbances import Disturbances
+from ycsbpy.tables.disturbances import FailoverWatch
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
 from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.suspects import Suspects
@@ -102,7 +102,7 @@ class Checkpointer(Silent):
         self._workload = workload
         self.part = Part.of(config)
         """The records that this command has to write."""
-        self.disturbances = Disturbances(self.part, workload, SILENT_S)
+        self.failover_watch = FailoverWatch(self.part, workload, SILENT_S)
         self.earlier = range(self.part.first, self.part.first)
         """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
         self._first = self._next = self.part.first
@@ -121,10 +121,10 @@ class Checkpointer(Silent):
     @property
     def is_in_doubt(self) -> bool:
         """Whether a possible failover may have lost acknowledged records that cannot be verified."""
-        disturbances = self.disturbances
-        if not self.needs_quiet or not (disturbances.servers_lost or disturbances.has_lost_metadata):
+        failover_watch = self.failover_watch
+        if not self.needs_quiet or not (failover_watch.servers_lost or failover_watch.has_lost_metadata):
             return False
-        return bool(self.earlier) or any(place.stop > self.part.first + 1 for place in disturbances.suspects.places)
+        return bool(self.earlier) or any(place.stop > self.part.first + 1 for place in failover_watch.suspects.places)
 
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Store the manifest and the first checkpoint, and delete outdated metadata."""
@@ -153,9 +153,9 @@ class Checkpointer(Silent):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._checkpoint_start(parts)
         if not self.earlier:
-            self.disturbances.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)
+            self.failover_watch.suspects += stored_suspects(table, parts.keys() & {self._name}).before(part.first)
         elif table.load is not None and not new.is_scenario:  # which means that the holes will be searched
-            self.disturbances.suspects += suspects_of_resume(table, config, part.first)
+            self.failover_watch.suspects += suspects_of_resume(table, config, part.first)
         await self._write()
         if new.all_records > (loaded := config.integer("recordcount")):
             say(
@@ -186,14 +186,14 @@ class Checkpointer(Silent):
         return now is None or now.workload != new.workload or now.is_shared
 
     def progress(self, progress: Progress) -> None:
-        self.disturbances.window_ended(progress.window)
+        self.failover_watch.window_ended(progress.window)
         if self._writing is None or self._writing.done():
             self._advance()
             self._writing = asyncio.create_task(self._write())
 
     async def end(self, summary: Summary) -> None:
         """Store the final checkpoint after the last operation."""
-        self.disturbances.window_ended(summary.windows[-1] if summary.windows else None)
+        self.failover_watch.window_ended(summary.windows[-1] if summary.windows else None)
         self._advance()
         if summary.accounting.ok == summary.accounting.planned:
             self._next = self._end_of_records
@@ -228,7 +228,7 @@ class Checkpointer(Silent):
 
     async def replace_suspects(self, holes: list[range]) -> None:
         """Replace the checkpoint's suspect ranges with the ranges in which a search found lost records."""
-        self.disturbances.suspects = self.disturbances.suspects.before(self.earlier.start) + Suspects(holes)
+        self.failover_watch.suspects = self.failover_watch.suspects.before(self.earlier.start) + Suspects(holes)
         await self._write_soon()
 
     def _advance(self) -> None:
@@ -252,7 +252,7 @@ class Checkpointer(Silent):
         if (end := self._first if self.is_in_doubt else self._proven_until) is not None:
             part = part._replace(next=min(part.next, end))
             await self._forget_progress_beyond(end)
-        suspects = self.disturbances.suspects.before(part.next)  # --resume writes the later records anyway
+        suspects = self.failover_watch.suspects.before(part.next)  # --resume writes the later records anyway
         checkpoint = {**FORMAT.marker, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
         if self.needs_quiet and self._is_exact and end is None:
             checkpoint["exact"] = True

@@ -62,8 +62,8 @@ async def plan_refill(
         return None
     kept = await kept_records(driver, table, job.workload, checkpointer.earlier)
     search = HoleSearch(driver, job.workload, Acknowledged(checkpointer.part, kept), stretch_of(job.settings), say)
-    holes = await search.find_all(checkpointer.disturbances.suspects)
-    if not checkpointer.disturbances.servers_lost:  # otherwise, the suspect ranges are read again after the load
+    holes = await search.find_all(checkpointer.failover_watch.suspects)
+    if not checkpointer.failover_watch.servers_lost:  # otherwise, the suspect ranges are read again after the load
         await checkpointer.replace_suspects(holes.ranges)
     loads = [
         _load_of(job.config, checkpointer.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start)

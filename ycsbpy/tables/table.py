@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.own_tables import LoadLog
     from ycsbpy.formats import Format
-    from ycsbpy.tables.disturbances import Disturbances
+    from ycsbpy.tables.disturbances import FailoverWatch
 
 __all__ = ["Table"]
 
@@ -56,7 +56,7 @@ class Table:
         """The function that reads the batch log. Set only for scenarios that load in logged batches."""
         self.was_empty = False
         """Whether the table is known to have held no foreign data before the scenario's schema function ran."""
-        self.load: Disturbances | None = None
+        self.load: FailoverWatch | None = None
         """The failover tracker of a running load that can check its records, and so continues after a data loss."""
 
     def __str__(self) -> str:

@@ -36,7 +36,7 @@ def losing(server, table, monkeypatch):
 
     async def end_with_loss(keeper, summary):
         with monkeypatch.context() as patched:
-            patched.setattr(keeper.disturbances, "_position", lambda: 210)
+            patched.setattr(keeper.failover_watch, "_position", lambda: 210)
             connection_log().lost("the server")
         await asyncio.to_thread(lose, server, table, HOLE)
         monkeypatch.setattr(Checkpointer, "end", end)
