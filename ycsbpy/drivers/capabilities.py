@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.drivers.native_path import EngineAdapter
     from ycsbpy.drivers.own_tables import OwnTables
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
@@ -32,8 +32,8 @@ __all__ = [
     "Watcher",
     "capabilities_of",
     "catalog_of",
+    "engine_adapter_of",
     "modifies_in_two_calls",
-    "native_path_of",
     "unwrapped",
 ]
 
@@ -162,7 +162,7 @@ class Capabilities:
     finish_cancelling: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the abandoned calls. Returns a warning if some may still be running."""
     watcher: Callable[[Any], Watcher] | None = None
-    native: Callable[[Any], NativePath] | None = None
+    native: Callable[[Any], EngineAdapter] | None = None
     may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
@@ -213,7 +213,7 @@ def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[
     return catalog
 
 
-def native_path_of(driver: DriverBase) -> NativePath | None:
+def engine_adapter_of(driver: DriverBase) -> EngineAdapter | None:
     """Return the driver's adapter for the native engine, or ``None``."""
     native = capabilities_of(driver).native
     return None if native is None else native(driver)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     SqlCall = tuple[str | int, ...]
     """The arguments of ``db.sql``: a statement, and then its parameters in the order of their placeholders."""
 
-__all__ = ["NativeEngine", "NativePath", "NativeWork", "NeedsPythonError", "RecordForm", "SingleStatements"]
+__all__ = ["EngineAdapter", "NativeEngine", "NativeWork", "NeedsPythonError", "RecordForm", "SingleStatements"]
 
 
 class NeedsPythonError(NotSupportedError):
@@ -99,7 +99,7 @@ class NativeEngine(ABC):
         """Wait for the background tasks to end, after the engine has stopped."""
 
 
-class NativePath(ABC):
+class EngineAdapter(ABC):
     """Adapts a database driver to the native engine."""
 
     @abstractmethod
@@ -119,7 +119,7 @@ class NativePath(ABC):
         ``plan`` has the arguments of ``PhaseEngine``, plus ``strict`` and ``repeats_writes`` of ``Engine``.
         """
 
-    def for_statements(self, work: SingleStatements) -> NativePath:
+    def for_statements(self, work: SingleStatements) -> EngineAdapter:
         """Return an adapter that sends a scenario's statements instead of records. Only SQL servers support this."""
         raise NotImplementedError
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Change
 
 __all__ = [
-    "ClientPath",
+    "ClientEngine",
     "Hits",
     "assumed_spread",
     "detectable_change",
@@ -40,14 +40,14 @@ _MOST_NAMES = 4
 _PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
 
-class ClientPath(NamedTuple):
+class ClientEngine(NamedTuple):
     """Whether a run's clients ran in the native engine or in Python, and why. ``engine`` is empty if unknown."""
 
     engine: str = ""
     why_python: str = ""
 
     @classmethod
-    def of(cls, named: NamedDocument) -> ClientPath:
+    def of(cls, named: NamedDocument) -> ClientEngine:
         document = named.document
         if not document.phases:
             return cls()
@@ -61,9 +61,9 @@ class ClientPath(NamedTuple):
         return f"{place} (because {self.why_python})" if self.why_python else place
 
 
-def different_paths(runs: Iterable[tuple[str, ClientPath]]) -> str:
+def different_paths(runs: Iterable[tuple[str, ClientEngine]]) -> str:
     """Return a warning if some runs used the native engine and others Python; otherwise an empty string."""
-    names: dict[ClientPath, list[str]] = {}
+    names: dict[ClientEngine, list[str]] = {}
     for name, path in runs:
         if path.engine in _PLACES:
             names.setdefault(path, []).append(name)

@@ -13,7 +13,7 @@ from ycsbpy.measure.sql_throughput import TITLES
 from ycsbpy.measure.store_facts import differences
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import (
-    ClientPath,
+    ClientEngine,
     Hits,
     assumed_spread,
     detectable_change,
@@ -299,7 +299,7 @@ def _limits_of_searches(runs: Sequence[NamedDocument]) -> Iterator[str]:
 def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if names := some_of(each.name for each in runs if each.has_figures and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
-    if paths := different_paths((each.name, ClientPath.of(each)) for each in runs):
+    if paths := different_paths((each.name, ClientEngine.of(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
     generators = dict.fromkeys(max(1, len(each.run.load_generators)) for each in runs if each.has_figures)
     if len(generators) > 1:

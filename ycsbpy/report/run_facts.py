@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.report.caveats import ClientPath, Hits, is_limited_by_client
+from ycsbpy.report.caveats import ClientEngine, Hits, is_limited_by_client
 from ycsbpy.report.details import measured_servers
 from ycsbpy.report.model_changes import parameters_of_test
 from ycsbpy.report.statement_changes import blocking_command
@@ -31,7 +31,7 @@ __all__ = ["RunFacts", "client_setup"]
 class RunFacts:
     """The setup and circumstances of one run, used to check that a sweep's runs are comparable."""
 
-    path: ClientPath = field(default_factory=ClientPath)
+    path: ClientEngine = field(default_factory=ClientEngine)
     is_limited_by_client: bool = False
     setup: tuple[tuple[str, str], ...] = ()
     """The server, the client's machine and the command, as pairs of a title and a text."""
@@ -58,10 +58,10 @@ class RunFacts:
         document = named.document
         setup = (*measured_servers(document), *client_setup(document))
         if not named.has_figures:
-            return cls(ClientPath.of(named), setup=setup, properties=document.config)
+            return cls(ClientEngine.of(named), setup=setup, properties=document.config)
         run = named.run
         return cls(
-            path=ClientPath.of(named),
+            path=ClientEngine.of(named),
             is_limited_by_client=is_limited_by_client(named),
             setup=setup,
             properties=document.config,

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.drivers.base import Driver
-    from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.drivers.native_path import EngineAdapter
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.engine import CountingEngine, ReadyEngine
     from ycsbpy.runner.look_ahead import LookAhead
@@ -40,7 +40,7 @@ class ConnectedClients:
     plan: PhasePlan
     workload: Workload
     driver: Driver | SyncDriver
-    path: NativePath | None
+    adapter: EngineAdapter | None
     stop: StopSignal
     engine: ReadyEngine | None = None
     look_ahead: LookAhead | None = None
@@ -60,11 +60,11 @@ class ConnectedClients:
 
     async def serving_engine(self) -> CountingEngine | None:
         """Start an engine that serves the calls of clients in Python, if the driver has one."""
-        if self.path is None:
+        if self.adapter is None:
             return None
         from ycsbpy.runner.engine import serving_engine
 
-        return await serving_engine(self.path, self.workload.table, self.stop, self.plan.busy_clients)
+        return await serving_engine(self.adapter, self.workload.table, self.stop, self.plan.busy_clients)
 
 
 @asynccontextmanager
@@ -72,7 +72,7 @@ async def connected_clients(
     plan: PhasePlan,
     workload: Workload,
     driver: Driver | SyncDriver,
-    path: NativePath | None,
+    adapter: EngineAdapter | None,
     stop: StopSignal,
     sinks: Sinks,
     say: Callable[[str], None],
@@ -81,19 +81,19 @@ async def connected_clients(
 ) -> AsyncIterator[ConnectedClients]:
     """Keep a phase's clients connected within the ``with`` block. If ``draws`` is false, no operations are generated,
     so the clients cannot run."""
-    clients = ConnectedClients(plan, workload, driver, path, stop)
+    clients = ConnectedClients(plan, workload, driver, adapter, stop)
     reason = not_native(driver, workload, plan)
     async with AsyncExitStack() as stack:
         with telling_time(say, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S):
-            if path is not None and not reason:
-                reason = await _connect_engine(clients, path, sinks, stack, draws=draws)
+            if adapter is not None and not reason:
+                reason = await _connect_engine(clients, adapter, sinks, stack, draws=draws)
             if clients.engine is None:
                 await clients.use_python(reason)
         yield clients
 
 
 async def _connect_engine(
-    clients: ConnectedClients, path: NativePath, sinks: Sinks, stack: AsyncExitStack, *, draws: bool
+    clients: ConnectedClients, adapter: EngineAdapter, sinks: Sinks, stack: AsyncExitStack, *, draws: bool
 ) -> str:
     """Connect the clients in the native engine. Return the reason if the engine cannot run them, or else an empty
     string."""
@@ -102,16 +102,18 @@ async def _connect_engine(
     plan, workload, ahead = clients.plan, clients.workload, None
     if statements := workload._ycsbpy_single_statements(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
-        path = clients.path = path.for_statements(statements)
+        adapter = clients.adapter = adapter.for_statements(statements)
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import LookAhead
 
-        ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, path, statements)
+        ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, adapter, statements)
         if draws and (obstacle := ahead.draw_trial()):
             return obstacle
     queue = None if ahead is None else ahead.queue
     try:
-        clients.engine = await stack.enter_async_context(ready_engine(plan, workload, path, clients.stop, sinks, queue))
+        clients.engine = await stack.enter_async_context(
+            ready_engine(plan, workload, adapter, clients.stop, sinks, queue)
+        )
     except NeedsPythonError as error:
         if statements:  # no fallback: a scenario in Python uses the same login
             raise

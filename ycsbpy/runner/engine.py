@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue, PhaseEngine
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.native_path import NativeEngine, NativePath
+    from ycsbpy.drivers.native_path import EngineAdapter, NativeEngine
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -51,7 +51,7 @@ _PING_S = 1.0
 async def ready_engine(
     plan: PhasePlan,
     workload: Workload,
-    path: NativePath,
+    adapter: EngineAdapter,
     stop: StopSignal,
     sinks: Sinks,
     queue: OperationQueue | None = None,
@@ -60,7 +60,7 @@ async def ready_engine(
 
     The engine takes its operations from ``queue``, if given. A stop cancels the setup, and no operation is started.
     """
-    native = _make_engine(plan, path, workload, sinks, queue)
+    native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
         await _prepare(native, stop)
         yield ReadyEngine(native, stop)
@@ -68,15 +68,17 @@ async def ready_engine(
         _cancel(native)
 
 
-async def serving_engine(path: NativePath, table: str, stop: StopSignal, clients: int = 1) -> CountingEngine | None:
+async def serving_engine(
+    adapter: EngineAdapter, table: str, stop: StopSignal, clients: int = 1
+) -> CountingEngine | None:
     """Create and connect an engine for a driver's calls from Python. Return ``None`` if none is needed, or after a
     stop."""
-    if (native := path.call_engine(table, clients)) is None:
+    if (native := adapter.call_engine(table, clients)) is None:
         return None
     await _prepare(native, stop)
     if stop.reason:
         return None
-    await path.serve(native)
+    await adapter.serve(native)
     return CountingEngine(native.engine)
 
 
@@ -210,11 +212,11 @@ def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
 
 
 def _make_engine(
-    plan: PhasePlan, path: NativePath, workload: Workload, sinks: Sinks, queue: OperationQueue | None
+    plan: PhasePlan, adapter: EngineAdapter, workload: Workload, sinks: Sinks, queue: OperationQueue | None
 ) -> NativeEngine:
     source = workload.native_source if queue is None else queue
     assert source is not None
-    return path.phase_engine(
+    return adapter.phase_engine(
         source,
         workload.table,
         threads=plan.threads,

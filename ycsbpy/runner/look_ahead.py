@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import NativePath, SingleStatements
+    from ycsbpy.drivers.native_path import EngineAdapter, SingleStatements
     from ycsbpy.ops import Phase, Result
     from ycsbpy.runner.engine import EngineResult
     from ycsbpy.runner.phase_state import PhaseState
@@ -62,7 +62,7 @@ class LookAhead:
         plan: PhasePlan,
         workload: Workload,
         driver: DriverBase,
-        path: NativePath,
+        adapter: EngineAdapter,
         statements: SingleStatements | None = None,
     ) -> None:
         """Create the queue. If given, a scenario's ``statements`` are generated instead of the workload's
@@ -70,7 +70,7 @@ class LookAhead:
         self._plan, self._workload = plan, workload
         self._times = plan.recorded or due_times(plan)
         self.queue = OperationQueue(
-            path.record_form(),
+            adapter.record_form(),
             capabilities_of(driver).data_limits,
             most_bytes=AHEAD_BYTES,
             blind_updates=bool(workload.blind_updates),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import native_path_of
+from ycsbpy.drivers.capabilities import engine_adapter_of
 from ycsbpy.drivers.native_path import NativeWork
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
@@ -27,9 +27,11 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
         return reason
     if plan.insert_retries.limit:
         return "the engine leaves retries of inserts to Python"
-    if (path := native_path_of(driver)) is None:
+    if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"
-    return path.obstacle(NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None))
+    return adapter.obstacle(
+        NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None)
+    )
 
 
 def _why_results_are_needed(workload: Workload) -> str:

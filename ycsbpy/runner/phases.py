@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
+from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.garbage import collect_as_usual
 from ycsbpy.measure.collector import Collector
@@ -86,8 +86,8 @@ async def run_phase(
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(logging_to(connection_log()))
-        path = native_path_of(unwrapped(driver))
-        clients = await stack.enter_async_context(connected_clients(plan, workload, driver, path, stop, sinks, say))
+        adapter = engine_adapter_of(unwrapped(driver))
+        clients = await stack.enter_async_context(connected_clients(plan, workload, driver, adapter, stop, sinks, say))
         if connections.cache_warning is not None:
             observer.problem(connections.cache_warning)
         engine = clients.engine
@@ -107,8 +107,8 @@ async def try_clients(
     plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, say: Callable[[str], None]
 ) -> None:
     """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
-    path = native_path_of(unwrapped(driver))
-    async with connected_clients(plan, workload, driver, path, stop, Sinks(), say, draws=False) as clients:
+    adapter = engine_adapter_of(unwrapped(driver))
+    async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), say, draws=False) as clients:
         if clients.engine is not None:
             await clients.engine.close()
 
@@ -230,11 +230,11 @@ class _PhaseRun:
         if self._engine is not None:
             self._dispenser.begun, checks = counts.begun, self._state.checks
             checks.violations, checks.violation_example = counts.violations, counts.violation_example
-        path = self._connected.path
-        assert path is not None
+        adapter = self._connected.adapter
+        assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
-            self._state.errors.put(kind, outcome, name, count, example, is_mistake=path.is_mistake(name))
-        self._calls_in_engine = path.call_counts()
+            self._state.errors.put(kind, outcome, name, count, example, is_mistake=adapter.is_mistake(name))
+        self._calls_in_engine = adapter.call_counts()
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
         self._keys = counts.keys
         for kind, name, more in counts.times:
@@ -359,7 +359,7 @@ class _PhaseRun:
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._where,
-            why_python=self._connected.why_python if self._connected.path else "",
+            why_python=self._connected.why_python if self._connected.adapter else "",
         )
 
     def _all_counts(self) -> PhaseCounts:

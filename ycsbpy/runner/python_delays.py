@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.shipped_workloads import shipped_models
-from ycsbpy.drivers.capabilities import capabilities_of, native_path_of, unwrapped
+from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import ClientLoad
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import NativePath
+    from ycsbpy.drivers.native_path import EngineAdapter
 
 __all__ = ["DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
 
@@ -65,7 +65,7 @@ class DelayWatch:
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
-        self._path = native_path_of(unwrapped(driver))
+        self._adapter = engine_adapter_of(unwrapped(driver))
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
@@ -74,7 +74,7 @@ class DelayWatch:
 
     def __enter__(self) -> Self:
         self._before = _thread_times()
-        self._answers_waited_ns = -_answers_waited_ns(self._path)
+        self._answers_waited_ns = -_answers_waited_ns(self._adapter)
         self._thread = threading.Thread(target=self._look, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
@@ -82,7 +82,7 @@ class DelayWatch:
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
         self._asleep_ns = self._elapsed_ns - cpu - waited
-        self._answers_waited_ns += _answers_waited_ns(self._path)
+        self._answers_waited_ns += _answers_waited_ns(self._adapter)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
         self._over.set()
@@ -222,8 +222,8 @@ def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --wor
     )
 
 
-def _answers_waited_ns(path: NativePath | None) -> int:
-    return 0 if path is None else path.answers_waited_ns()
+def _answers_waited_ns(adapter: EngineAdapter | None) -> int:
+    return 0 if adapter is None else adapter.answers_waited_ns()
 
 
 def _users_line(frame: FrameType | None) -> str:

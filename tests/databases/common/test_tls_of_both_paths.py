@@ -16,7 +16,7 @@ from ycsbpy._native.engine import HAS_TLS
 from ycsbpy.config import make_config
 from ycsbpy.databases.common.wire import Wire
 from ycsbpy.databases.etcd.members import Members
-from ycsbpy.drivers.capabilities import native_path_of
+from ycsbpy.drivers.capabilities import engine_adapter_of
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import ClusterError
 
@@ -116,7 +116,7 @@ async def in_python(driver):
 
 
 async def in_the_engine(driver):
-    path, wire = native_path_of(driver), Wire()
+    path, wire = engine_adapter_of(driver), Wire()
     with contextlib.closing(wire):
         await path.prepare()
         await path.logged_in(wire, 0, 0)

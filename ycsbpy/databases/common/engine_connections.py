@@ -30,7 +30,7 @@ _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
 
 
 class _Server(Protocol):
-    """The part of ``ServerPath`` that ``EngineConnections`` uses."""
+    """The part of ``ServerAdapter`` that ``EngineConnections`` uses."""
 
     renewals: Renewals
     ready_seconds: float

@@ -10,7 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.databases.common.renewals import Renewals
-from ycsbpy.drivers.native_path import NativePath
+from ycsbpy.drivers.native_path import EngineAdapter
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.processes.open_files import raise_file_limit
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     Words = Sequence[bytes | str | int]
 
-__all__ = ["ServerPath"]
+__all__ = ["ServerAdapter"]
 
 _CLIENTS_PER_THREAD = 16
 """The minimum number of clients per shared thread. With fewer, most operations cost a sleep and a wake-up."""
@@ -37,7 +37,7 @@ _KEEP, _CLOSE, _RENEW = range(3)
 """The actions on a connection after an error, matching the enum in ``ext/servers/worker/context.hpp``."""
 
 
-class ServerPath(NativePath):
+class ServerAdapter(EngineAdapter):
     """Logs in for the native engine, and handles its codec's queries. Each phase has its own instance.
 
     Engine threads call ``meaning`` and ``answer`` synchronously.

@@ -17,7 +17,7 @@ from ycsbpy.databases.etcd.checks import check_intent
 from ycsbpy.databases.etcd.key_calls import EtcdAccess
 from ycsbpy.databases.etcd.left_out import MemberWatcher
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
-from ycsbpy.databases.etcd.native import EtcdPath
+from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, connectors
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
@@ -52,7 +52,7 @@ class EtcdDriver(Driver):
         check_job=lambda driver, intent: driver.record_update_hint(intent),
         check_server=lambda driver, intent: check_intent(driver.ask, intent),
         watcher=lambda driver: MemberWatcher(driver.members, driver.ask),
-        native=lambda driver: EtcdPath(driver.members, driver.config),
+        native=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
     properties = PROPERTIES
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import grpc
 
 from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_obstacle, needs_no_escapes
 from ycsbpy.databases.etcd.catalog import MOST_BYTES, MOST_REQUESTS
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, OLD_TOKEN, status_result
@@ -29,13 +29,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.native_path import NativeWork
     from ycsbpy.ops import Result
 
-__all__ = ["EtcdPath"]
+__all__ = ["EtcdAdapter"]
 
 _CLIENTS_PER_THREAD = 256
 """The minimum number of clients per thread. Their calls share system calls, so fewer need more CPU per operation."""
 
 
-class EtcdPath(ServerPath):
+class EtcdAdapter(ServerAdapter):
     codec = "etcd"
     needs_all = False
 

@@ -24,7 +24,7 @@ from ycsbpy.databases.mongodb import checks
 from ycsbpy.databases.mongodb.catalog import MongoCatalog, fields_of
 from ycsbpy.databases.mongodb.counters import read_mongodb
 from ycsbpy.databases.mongodb.databases import ADMIN, Databases, privileges_of
-from ycsbpy.databases.mongodb.native import MongoPath, is_plain_name
+from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_name
 from ycsbpy.databases.mongodb.scenario_sessions import CommandCalls, MongoSessions
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
 from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
@@ -75,7 +75,7 @@ class MongoDriver(Driver):
         check_server=lambda driver, intent: driver.check_server(intent),
         finish_cancelling=lambda driver: driver.connector.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.reading, driver.ping),
-        native=lambda driver: MongoPath(driver.config, driver.connector, driver.databases),
+        native=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_calls=frozenset({"command"}),
         own_tables=lambda driver: MongoTables(driver.catalog(), driver.databases.home_of(driver.config.text("table"))),
     )

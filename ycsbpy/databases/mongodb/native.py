@@ -16,7 +16,7 @@ from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.tls import check_of, tls_context
 from ycsbpy.databases.mongodb.login import MECHANISMS, User, greet, log_in
 from ycsbpy.databases.mongodb.sessions import LATEST, NOT_PRIMARY, failure, reason_of
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.sessions import Document, MongoConnector
     from ycsbpy.drivers.native_path import NativeWork
 
-__all__ = ["MongoPath", "is_plain_name"]
+__all__ = ["MongoAdapter", "is_plain_name"]
 
 _ANY_VALUE = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
@@ -57,7 +57,7 @@ def is_plain_name(field: str) -> bool:
     return field != "_id" and "." not in field and not field.startswith("$")
 
 
-class MongoPath(ServerPath):
+class MongoAdapter(ServerAdapter):
     codec = "mongodb"
     longest_message = 48_000_000
     wrong_server = frozenset(NOT_PRIMARY.values())

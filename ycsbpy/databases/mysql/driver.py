@@ -39,7 +39,7 @@ from ycsbpy.databases.sql.dialect import (
 )
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, Design, KeyIndex
-from ycsbpy.databases.sql.native import SqlPath
+from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.sample_connection import SampleConnection
 from ycsbpy.databases.sql.settings import KEY, Login, login_properties
 from ycsbpy.databases.sql.statements.parsing import MYSQL
@@ -462,7 +462,7 @@ def server_name(version: str) -> str:
     return f"MySQL {version}"
 
 
-class MysqlPath(SqlPath):
+class MysqlAdapter(SqlAdapter):
     codec = "mysql"
     _dialect: _Mysql
 
@@ -491,7 +491,7 @@ class MysqlPath(SqlPath):
 class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
-        native=MysqlPath,
+        native=MysqlAdapter,
         skips_equal_writes=True,
         may_be_tidb=True,
         check_server=lambda driver, intent: driver.check_server(intent),

@@ -38,7 +38,7 @@ from ycsbpy.databases.sql.dialect import (
 )
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, Design, KeyIndex
-from ycsbpy.databases.sql.native import SqlPath
+from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY
 from ycsbpy.databases.sql.statements.parsing import POSTGRES
 from ycsbpy.drivers.native_path import NeedsPythonError
@@ -359,7 +359,7 @@ def server_name(version: str) -> str:
     return re.split(r" \(| on |,", version)[0]
 
 
-class PostgresPath(SqlPath):
+class PostgresAdapter(SqlAdapter):
     codec = "postgres"
     _dialect: Postgres
 
@@ -400,7 +400,7 @@ class PostgresPath(SqlPath):
 
 
 class PostgresDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresPath)
+    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresAdapter)
     name: ClassVar[str] = "pg"
     own_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES

@@ -16,7 +16,7 @@ from ycsbpy.databases.redis.connection import RedisConnector, packed
 from ycsbpy.databases.redis.counters import info_of
 from ycsbpy.databases.redis.hashes import Hashes
 from ycsbpy.databases.redis.layouts import count_or_failure, record_key
-from ycsbpy.databases.redis.native import RedisPath
+from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.databases.redis.roles import info_without_login, master_of, refuse_sentinel
 from ycsbpy.databases.redis.router import WRONG_SERVER, Router
@@ -201,8 +201,8 @@ class RedisDriver(Driver):
             self._for_catalog, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
         )
 
-    def _native_path(self) -> RedisPath:
-        return RedisPath(self._config, self._settings, self._router)
+    def _engine_adapter(self) -> RedisAdapter:
+        return RedisAdapter(self._config, self._settings, self._router)
 
     _ycsbpy_capabilities = Capabilities(
         has_server=True,
@@ -216,7 +216,7 @@ class RedisDriver(Driver):
         check_command=lambda _, arguments: check_call(arguments),
         own_tables=lambda driver: RedisPrefixes(driver.catalog()),
         watcher=_watcher,
-        native=_native_path,
+        native=_engine_adapter,
     )
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_obstacle, needs_no_escapes
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
@@ -30,12 +30,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.native_path import NativeWork
     from ycsbpy.ops import Operation, Result
 
-__all__ = ["RedisPath", "log_in"]
+__all__ = ["RedisAdapter", "log_in"]
 
 _LONGEST_LINE = 4096
 
 
-class RedisPath(ServerPath):
+class RedisAdapter(ServerAdapter):
     codec = "redis"
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:

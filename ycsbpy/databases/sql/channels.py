@@ -25,7 +25,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.common.native_path import ServerPath
+    from ycsbpy.databases.common.native_path import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect
 
 __all__ = ["Channels"]
@@ -64,9 +64,9 @@ class Channels(Connector[SqlChannel]):
     may_have_settings = False
     """Whether a hook such as ``schema`` may have used some connections, and so changed their session settings."""
 
-    def __init__(self, dialect: Dialect, path: ServerPath, clients: int) -> None:
+    def __init__(self, dialect: Dialect, adapter: ServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
-        self._dialect, self._path, self._clients = dialect, path, clients
+        self._dialect, self._adapter, self._clients = dialect, adapter, clients
         self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
@@ -76,12 +76,12 @@ class Channels(Connector[SqlChannel]):
     async def connect(self) -> SqlChannel:
         wire, number = Wire(), heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers)
         try:
-            login = await self._path.logged_in(wire, 0, number)
+            login = await self._adapter.logged_in(wire, 0, number)
             channel = SqlChannel(
                 wire.native,
                 wire.fd,
-                self._path.server_of(wire),
-                codec=self._path.codec,
+                self._adapter.server_of(wire),
+                codec=self._adapter.codec,
                 login=login,
                 most_prepared=self.most_prepared(),
                 most_bytes=MOST_RESULT_BYTES,

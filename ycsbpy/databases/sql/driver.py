@@ -27,7 +27,7 @@ from ycsbpy.databases.sql.layout import Layout, TableName
 from ycsbpy.databases.sql.record_statements import Statements
 from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_length
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities, native_path_of
+from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.drivers.rowcodec import field_names
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import SqlChannel
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import ServerPath
+    from ycsbpy.databases.common.native_path import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import Names
     from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
@@ -170,7 +170,9 @@ class SqlDriver(Driver):
         from ycsbpy.databases.sql.sessions import SqlSessions
 
         if self._channels is None:
-            self._channels = Pool(Channels(self.dialect, cast("ServerPath", native_path_of(self)), self._all_clients))
+            self._channels = Pool(
+                Channels(self.dialect, cast("ServerAdapter", engine_adapter_of(self)), self._all_clients)
+            )
         key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
         return SqlSessions(
             self.dialect, self._channels, BlockTransaction, ExpectingTransaction, ScriptSession, key_calls, self._types

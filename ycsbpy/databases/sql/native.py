@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENTS
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.measure.store_facts import is_on_this_machine
@@ -18,13 +18,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.native_path import SingleStatements
     from ycsbpy.ops import Result
 
-__all__ = ["SqlPath"]
+__all__ = ["SqlAdapter"]
 
 _DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
 """The clients per core up to which each gets its own thread on a local server, by codec (``docs/performance.md``)."""
 
 
-class SqlPath(ServerPath):
+class SqlAdapter(ServerAdapter):
     """The base class of the MySQL and PostgreSQL adapters. Subclasses implement the login."""
 
     def __init__(self, driver: SqlDriver) -> None:
@@ -45,12 +45,12 @@ class SqlPath(ServerPath):
     async def prepare(self) -> None:
         await self._driver.release_connections()
 
-    def for_statements(self, work: SingleStatements) -> ServerPath:
-        from ycsbpy.databases.sql.native_statements import StatementPath
+    def for_statements(self, work: SingleStatements) -> ServerAdapter:
+        from ycsbpy.databases.sql.native_statements import StatementAdapter
 
         pool = self._driver.access("").pool
         pool.close()  # the engine makes its own connections
-        return StatementPath(work, self, pool.connector, self._dialect.syntax)
+        return StatementAdapter(work, self, pool.connector, self._dialect.syntax)
 
     def meaning(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.common.native_path import ServerPath
+from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICTS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.native_path import RecordForm
@@ -29,19 +29,19 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.native_path import NativeEngine, SingleStatements
 
-__all__ = ["StatementPath"]
+__all__ = ["StatementAdapter"]
 
 _DRAWS_PER_STATEMENT = 20
 """Enough samples to find the statement of each table. A statement that is missed is prepared at its first use."""
 
 
-class StatementPath(ServerPath):
+class StatementAdapter(ServerAdapter):
     """Runs a scenario's statements in the engine. Logins are delegated to ``records``, the adapter for YCSB
     workloads."""
 
     ready_seconds = 60.0
 
-    def __init__(self, work: SingleStatements, records: ServerPath, channels: Channels, syntax: Syntax) -> None:
+    def __init__(self, work: SingleStatements, records: ServerAdapter, channels: Channels, syntax: Syntax) -> None:
         self._work, self._records, self._channels, self._syntax = work, records, channels, syntax
         self.codec = f"{records.codec} statements"
         self.place, self.seconds = records.place, records.seconds

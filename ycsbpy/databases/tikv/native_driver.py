@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.engine_helpers import CallEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
-from ycsbpy.drivers.native_path import NativeEngine, NativePath, NativeWork, RecordForm
+from ycsbpy.drivers.native_path import EngineAdapter, NativeEngine, NativeWork, RecordForm
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
 from ycsbpy.processes.shared_limits import max_engine_threads
@@ -37,7 +37,7 @@ _CLIENTS_PER_STORE = 8
 small, and an operation needs several times as much CPU."""
 
 
-class _TikvPath(NativePath):
+class _TikvEngineAdapter(EngineAdapter):
     def __init__(self, driver: TikvNativeDriver) -> None:
         self._driver = driver
 
@@ -76,7 +76,7 @@ class _TikvPath(NativePath):
 
 class TikvNativeDriver(TikvPythonDriver):
     name: ClassVar[str] = "native"
-    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, native=_TikvPath)
+    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, native=_TikvEngineAdapter)
     reads_from_followers: ClassVar[bool] = True
 
     _caller: Caller | None = None

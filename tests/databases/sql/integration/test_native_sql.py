@@ -80,13 +80,13 @@ def test_a_record_that_is_longer_than_a_packet(server, table):
 @pytest.mark.parametrize("sslmode", ["disable", "require"])
 @pytest.mark.parametrize("is_cached", [True, False], ids=["cached", "full"])
 def test_the_logins_of_mysql_8(server, table, sslmode, is_cached, monkeypatch):
-    from ycsbpy.databases.mysql.driver import MysqlPath
+    from ycsbpy.databases.mysql.driver import MysqlAdapter
 
     async def forget_passwords(_path):  # after the driver has logged in
         server.sql("FLUSH PRIVILEGES")
 
     if not is_cached:
-        monkeypatch.setattr(MysqlPath, "prepare", forget_passwords)
+        monkeypatch.setattr(MysqlAdapter, "prepare", forget_passwords)
     login = {"mysql.user": "bench", "mysql.password": PASSWORD, "mysql.sslmode": sslmode}
     work(ycsbpy.load, server, table, {**login, "engine": "native"})
 
