@@ -43,13 +43,13 @@ cdef class OperationQueue:
     cdef OperationBlock _block
     cdef dict _numbers  # field numbers by name
     cdef object _is_plain_name
-    cdef object _batch_obstacle
+    cdef object _unsupported_batch_reason
     cdef object _due_ns
     cdef int64_t _last_due_ns
     cdef size_t _record_bytes
     cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
     cdef readonly uint64_t count
-    cdef readonly str obstacle
+    cdef readonly str unsupported_reason
     cdef readonly object refused
 
     def __cinit__(self, form, limits, *, size_t most_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
@@ -62,13 +62,13 @@ cdef class OperationQueue:
         settings.has_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
         self._numbers = {name: number for number, name in enumerate(form.fields)}
-        self._is_plain_name, self._batch_obstacle = form.is_plain_name, form.batch_obstacle
+        self._is_plain_name, self._unsupported_batch_reason = form.is_plain_name, form.unsupported_batch_reason
         self._names_in_values, self._text_values = form.names_in_values, form.text_values
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
         self._are_statements = form.are_statements
-        self.obstacle = ""
+        self.unsupported_reason = ""
 
     def _capsule(self):
         """Return a capsule with the C++ source that the engine uses to serialise these operations."""
@@ -81,8 +81,8 @@ cdef class OperationQueue:
             drawn = draw(phase, number)
             if self._are_statements:
                 self.add_statement(drawn)
-            elif (obstacle := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None:
-                self.obstacle, self.refused = obstacle, drawn
+            elif (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None:
+                self.unsupported_reason, self.refused = unsupported_reason, drawn
                 return
             head.number = number
             head.rows = len(drawn) if are_batches else 1
@@ -111,9 +111,9 @@ cdef class OperationQueue:
         if kind == <int> OpKind.scan:
             return "is a batch of scans"
         for row in rows:
-            if (obstacle := self.add_row(row, kind)) is not None:
-                return obstacle
-        return self._batch_obstacle(rows) or None
+            if (unsupported_reason := self.add_row(row, kind)) is not None:
+                return unsupported_reason
+        return self._unsupported_batch_reason(rows) or None
 
     cdef str add_row(self, op, kind_of_batch):
         """Add one row to the block. Return the reason if the engine does not support it, or else None."""
@@ -133,8 +133,8 @@ cdef class OperationQueue:
             return "has a key that is no text"
         self._block.add_row(kind, view_of(<bytes> key), scan_length, ttl)
         if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
-            if (fields := op.fields) is not None and (obstacle := self.add_fields(fields)) is not None:
-                return obstacle
+            if (fields := op.fields) is not None and (unsupported_reason := self.add_fields(fields)) is not None:
+                return unsupported_reason
         if kind == OpKind.insert or kind == OpKind.update or kind == OpKind.read_modify_write:
             return self.add_values(op.values)
         return None
@@ -147,7 +147,7 @@ cdef class OperationQueue:
         cdef int64_t field
         for name in fields:
             if (field := self.number_of(name)) == NO_FIELD:
-                return self.field_obstacle(name)
+                return self.unsupported_field_reason(name)
             self._block.add_field_to_read(field)
         return "reads a field twice" if len(fields) > 1 and len(set(fields)) != len(fields) else None
 
@@ -171,7 +171,7 @@ cdef class OperationQueue:
             elif (field := self.number_of(name)) != NO_FIELD:
                 self._block.add_value(field, view_of(<bytes> value))
             else:
-                return self.field_obstacle(name)
+                return self.unsupported_field_reason(name)
         if self._names_in_values:
             self._block.sort_values()
         return None
@@ -189,7 +189,7 @@ cdef class OperationQueue:
             self._numbers[name] = added
         return added
 
-    cdef str field_obstacle(self, name):
+    cdef str unsupported_field_reason(self, name):
         if self.is_plain(name):
             return f"has one more field name after {len(self._numbers):,} others"
         return f"has the field name {name!a:.40}"

@@ -42,7 +42,7 @@ class OperationQueue:
         """How many operations were added."""
 
     @property
-    def obstacle(self) -> str:
+    def unsupported_reason(self) -> str:
         """Why the engine cannot run the next operation, such as "has a key that is no text".
 
         Once this is set, no more operations may be added.

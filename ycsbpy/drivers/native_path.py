@@ -52,7 +52,7 @@ class RecordForm:
     """Whether extra fields are stored with their names inside the value, as in TiKV's rows."""
     text_values: bool = False
     """Whether values must be UTF-8 without NUL."""
-    batch_obstacle: Callable[[Sequence[Operation]], str] = lambda _: ""
+    unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""
     """Returns why the engine cannot send a batch, phrased to follow "operation 7", or an empty string."""
     are_statements: bool = False
     """Whether the queue holds ``SqlCall`` tuples instead of ``Operation`` objects."""
@@ -103,7 +103,7 @@ class EngineAdapter(ABC):
     """Adapts a database driver to the native engine."""
 
     @abstractmethod
-    def obstacle(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: NativeWork) -> str:
         """Return why the engine cannot run this phase, or an empty string. The driver need not be open."""
 
     @abstractmethod

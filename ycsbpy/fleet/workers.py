@@ -13,7 +13,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.bench import perform_async, verdict
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.worker_limits import obstacle_to_workers
+from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import other_warnings, revised
 from ycsbpy.runner.native_choice import not_native
@@ -75,8 +75,8 @@ def workers_for(job: Job, where: str | None) -> _Workers:
             )
         if len(where) > len(str(MAX_SHARDS)) or not 1 <= int(where) <= MAX_SHARDS:
             raise UsageError(f"--workers {where}: there can be 1 to {MAX_SHARDS}")
-    if where not in (AUTO, "1") and (obstacle := obstacle_to_workers(job)) is not None:
-        raise obstacle
+    if where not in (AUTO, "1") and (unsupported_reason := workers_unsupported_error(job)) is not None:
+        raise unsupported_reason
     return workers
 
 
@@ -154,7 +154,7 @@ class _Workers:
 def _automatic_count(running: RunningJob, database: Database) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
-    if obstacle_to_workers(job) is not None or (count := _helpful_count(job, database)) == 1:
+    if workers_unsupported_error(job) is not None or (count := _helpful_count(job, database)) == 1:
         return 1
     try:
         _pack_job(job)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.outages import load_backoff, max_load_outage, max_timed_run_outage
 from ycsbpy.config.settings import RunSettings, is_cache
-from ycsbpy.jobs.worker_limits import obstacle_to_workers
+from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.plan import PhasePlan, Retries
@@ -29,7 +29,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         count=settings.operations,
         clients=shard.share(settings.threadcount),
         all_clients=0 if shard.is_whole else settings.threadcount,
-        allows_workers=obstacle_to_workers(job) is None and job.preload is None,  # replay has no --workers
+        allows_workers=workers_unsupported_error(job) is None and job.preload is None,  # replay has no --workers
         target=settings.target,
         seconds=settings.max_seconds,
         interval=settings.interval_seconds,

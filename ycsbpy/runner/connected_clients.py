@@ -107,8 +107,8 @@ async def _connect_engine(
         from ycsbpy.runner.look_ahead import LookAhead
 
         ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, adapter, statements)
-        if draws and (obstacle := ahead.draw_trial()):
-            return obstacle
+        if draws and (unsupported_reason := ahead.draw_trial()):
+            return unsupported_reason
     queue = None if ahead is None else ahead.queue
     try:
         clients.engine = await stack.enter_async_context(

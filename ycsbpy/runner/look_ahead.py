@@ -133,7 +133,7 @@ class LookAhead:
             return drawn
 
         self._draw_before_start(draw_and_keep, min(_TRIAL, self._count))
-        return self._obstacle()
+        return self._unsupported_reason()
 
     def draw_head_start(self) -> None:
         """Fill the queue, now that the engine is connected."""
@@ -182,10 +182,10 @@ class LookAhead:
         try:
             queue.draw_block(draw, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1)
         except _NumberedInsertsError:
-            pass  # ``_obstacle`` reports it
+            pass  # ``_unsupported_reason`` reports it
         except Exception as error:  # noqa: BLE001  ``reason_for_python`` raises it, if the phase gets that far
             self._error = error
-        self._is_over = self._error is not None or bool(self._obstacle()) or queue.count == self._count
+        self._is_over = self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
         return queue.put_block()
 
     def _count_delay(self, state: PhaseState, place: int, waiting_since_ns: int) -> None:
@@ -211,25 +211,25 @@ class LookAhead:
             return ""
         if self._error is not None:
             raise self._error
-        return "" if _has_ended(state) else self._obstacle()
+        return "" if _has_ended(state) else self._unsupported_reason()
 
     def rest_in_python(self) -> Workload:
         """Return the workload for continuing in Python. It starts with the operations that were generated but not
         sent."""
         drawn = self._not_sent
-        if not drawn and self.queue.obstacle:
+        if not drawn and self.queue.unsupported_reason:
             drawn = [self.queue.refused]
         drawn = [*drawn, *self._numbered_inserts]
         if self._plan.batch > 1:
             drawn = [operation for batch in drawn for operation in batch]
         return _ContinuedWorkload(self._workload, drawn, draws_late=bool(self._numbered_inserts))
 
-    def _obstacle(self) -> str:
+    def _unsupported_reason(self) -> str:
         if self._numbered_inserts:
             return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
-        if not self.queue.obstacle:
+        if not self.queue.unsupported_reason:
             return ""
-        return f"operation {self._number_at(self.queue.count):,} {self.queue.obstacle}"
+        return f"operation {self._number_at(self.queue.count):,} {self.queue.unsupported_reason}"
 
 
 class _ContinuedWorkload(Workload):

@@ -29,7 +29,7 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
         return "the engine leaves retries of inserts to Python"
     if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"
-    return adapter.obstacle(
+    return adapter.unsupported_reason(
         NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None)
     )
 

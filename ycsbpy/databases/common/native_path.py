@@ -69,7 +69,7 @@ class ServerAdapter(EngineAdapter):
     batch: int
     connections: EngineConnections
 
-    def obstacle(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: NativeWork) -> str:
         return "strict checks need TiKV" if work.is_strict else ""
 
     def threads(self, clients: int) -> int:

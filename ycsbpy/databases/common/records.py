@@ -23,7 +23,7 @@ __all__ = [
     "Fields",
     "changed_json",
     "from_json",
-    "json_obstacle",
+    "json_unsupported_reason",
     "needs_no_escapes",
     "to_json",
 ]
@@ -59,7 +59,7 @@ def in_base64(values: Mapping[str, bytes]) -> dict[str, str]:
     return {name: b2a_base64(value, newline=False).decode() for name, value in values.items()}
 
 
-def json_obstacle(config: Config) -> str:
+def json_unsupported_reason(config: Config) -> str:
     """Return why the native engine cannot handle these records as JSON, or an empty string if it can."""
     if needs_no_escapes(config.text("fieldnameprefix")):
         return ""

@@ -11,7 +11,7 @@ import grpc
 
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.databases.common.native_path import ServerAdapter
-from ycsbpy.databases.common.records import json_obstacle, needs_no_escapes
+from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
 from ycsbpy.databases.etcd.catalog import MOST_BYTES, MOST_REQUESTS
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, OLD_TOKEN, status_result
 from ycsbpy.drivers.native_path import RecordForm
@@ -47,8 +47,8 @@ class EtcdAdapter(ServerAdapter):
         self.seconds = config.number("etcd.timeout")
         self.connect_seconds = 3 * members.connector.seconds  # health check, new channel, and engine connection
 
-    def obstacle(self, work: NativeWork) -> str:
-        return super().obstacle(work) or json_obstacle(self._config)
+    def unsupported_reason(self, work: NativeWork) -> str:
+        return super().unsupported_reason(work) or json_unsupported_reason(self._config)
 
     def record_form(self) -> RecordForm:
         return RecordForm(fields=field_names(self._config), is_plain_name=needs_no_escapes)

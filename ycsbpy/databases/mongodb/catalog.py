@@ -111,12 +111,12 @@ class MongoCatalog(Catalog):
         if table in self._reloaded:
             layout = await self.layout(table)
             if not layout.is_plain or home.name == ADMIN:  # workers look for the table in admin only while it exists
-                obstacle = await self._obstacle_to_deletes(table)
-                if not obstacle:
+                reason = await self._probe_delete_error(table)
+                if not reason:
                     await self._empty(table, selection)
                     return [] if layout.is_plain else [f"it keeps its layout: {layout}"]
                 if not layout.is_plain:
-                    remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {obstacle}"]
+                    remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {reason}"]
         if home.name == ADMIN and is_router(await self.command_if_allowed(ADMIN, {"isMaster": 1})):
             await self.ask(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
             selection.emptied_whole()
@@ -125,7 +125,7 @@ class MongoCatalog(Catalog):
         selection.dropped_whole()
         return remarks
 
-    async def _obstacle_to_deletes(self, table: str) -> str:
+    async def _probe_delete_error(self, table: str) -> str:
         """Return the reason why the server rejects deleting single records, or an empty string if it allows that."""
 
         async def delete_nothing() -> str:

@@ -72,7 +72,7 @@ class MongoAdapter(ServerAdapter):
         self._user: User | None = None
         self._application = ""
 
-    def obstacle(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: NativeWork) -> str:
         if not self._connector.reveals_tls():
             return "this version of PyMongo does not reveal how it uses TLS"
         for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
@@ -82,7 +82,7 @@ class MongoAdapter(ServerAdapter):
                     return f"the engine does not support {printable(option)} of mongodb.url"
             elif not _ANY_VALUE.fullmatch(name):
                 return f"the engine does not support the option {printable(name)} of mongodb.url"
-        return super().obstacle(work)
+        return super().unsupported_reason(work)
 
     def record_form(self) -> RecordForm:
         return RecordForm(fields=field_names(self._config), is_plain_name=is_plain_name)

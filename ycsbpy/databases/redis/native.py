@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hiredis import ReplyError
 
 from ycsbpy.databases.common.native_path import ServerAdapter
-from ycsbpy.databases.common.records import json_obstacle, needs_no_escapes
+from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import named_address, refusal
@@ -52,21 +52,21 @@ class RedisAdapter(ServerAdapter):
         self._ranges: list[int] = []
         self._take_slots()
 
-    def obstacle(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: NativeWork) -> str:
         if self._settings.is_cluster and work.batch > 1:
             return "a batch is divided among the nodes of the cluster"
-        if not self._is_hash and (reason := json_obstacle(self._config)):
+        if not self._is_hash and (reason := json_unsupported_reason(self._config)):
             return reason
-        return super().obstacle(work)
+        return super().unsupported_reason(work)
 
     def record_form(self) -> RecordForm:
         return RecordForm(
             fields=field_names(self._config),
             is_plain_name=lambda name: self._is_hash or needs_no_escapes(name),
-            batch_obstacle=self._batch_obstacle,
+            unsupported_batch_reason=self._unsupported_batch_reason,
         )
 
-    def _batch_obstacle(self, rows: Sequence[Operation]) -> str:
+    def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
         """Return why the engine cannot send a batch, or an empty string.
 
         The codecs preserve the order of updates to one key only in the forms that built-in workloads generate: all

@@ -41,7 +41,7 @@ class _TikvEngineAdapter(EngineAdapter):
     def __init__(self, driver: TikvNativeDriver) -> None:
         self._driver = driver
 
-    def obstacle(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: NativeWork) -> str:
         if self._driver.settings.pessimistic:
             return "the engine leaves the steps of pessimistic transactions to Python"
         return ""
