@@ -663,7 +663,7 @@ void nothing_is_sent_after_its_time() {
     const Ran ran = run_with(world, plan, [&](Shared& shared, const Wanted&) {
         tell(shared.regions, by_name(world));
         if (world.now_ns() >= kStart + 2 * kSecond && names_are_slow.exchange(false)) {
-            const auto lookup = shared.resolver.look_up(by_name(world), std::make_shared<const loop::Nudge>());
+            const auto lookup = shared.resolver.look_up(by_name(world), std::make_shared<const loop::Waker>());
             for (std::vector<loop::Endpoint> found; !lookup->take(found);) {  // the clock stands still meanwhile
                 std::this_thread::yield();
             }

@@ -112,8 +112,8 @@ class Trial {
             std::vector<std::uint32_t> may_begin;
             if (without_operation.empty()) {
                 while (!reader.has_news()) {
-                    sleep_until_readable(reader.nudge().fd());
-                    reader.nudge().take();
+                    sleep_until_readable(reader.waker().fd());
+                    reader.waker().take();
                 }
                 may_begin = reader.take_news();
                 without_operation.swap(idle);

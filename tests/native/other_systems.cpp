@@ -27,7 +27,7 @@ std::size_t events_without_pwait2(unsigned error) {
         throw std::system_error(errno, std::generic_category(), "seccomp");
     }
     ycsbpy::loop::Poller poller;
-    const ycsbpy::loop::Nudge nudge;
+    const ycsbpy::loop::Waker nudge;
     poller.add(nudge.fd(), ycsbpy::loop::kReadable, 1);
     nudge.give();
     ycsbpy::loop::Event events[2];

@@ -72,7 +72,7 @@ class ClientLoop : public LoopThread {
         }
         if (_plan.queue != nullptr) {
             _queue = &_plan.queue->add_reader(clients);
-            _reactor.add(_queue->nudge().fd(), loop::kReadable, kQueueNews);
+            _reactor.add(_queue->waker().fd(), loop::kReadable, kQueueNews);
         }
     }
 
@@ -97,7 +97,7 @@ class ClientLoop : public LoopThread {
         self().serve(events);
     }
 
-    void queue_has_nudged() const noexcept { _queue->nudge().take(); }
+    void queue_has_nudged() const noexcept { _queue->waker().take(); }
 
     void run_timers(std::int64_t now) {
         const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);

@@ -178,7 +178,7 @@ class OperationQueue {
         }
 
         /// The waker that other threads signal when `has_news` becomes true.
-        [[nodiscard]] const loop::Nudge& nudge() const noexcept { return _nudge; }
+        [[nodiscard]] const loop::Waker& waker() const noexcept { return _waker; }
 
       private:
         friend class OperationQueue;
@@ -190,7 +190,7 @@ class OperationQueue {
 
         void wake(bool may_be_asleep) noexcept {
             if (!_has_news.exchange(true, std::memory_order_release) && may_be_asleep) {
-                _nudge.give();
+                _waker.give();
             }
         }
 
@@ -199,7 +199,7 @@ class OperationQueue {
         std::vector<std::uint32_t> _in_turn;
         bool _is_idle = false;  ///< whether a client waits for the next block
         std::atomic<bool> _has_news{false};
-        loop::Nudge _nudge;
+        loop::Waker _waker;
     };
 
   private:
@@ -278,7 +278,7 @@ class OperationQueue {
     std::size_t _field_count;
     const std::shared_ptr<GivenOutline> _outline;
     const OperationSource _source;
-    loop::Nudge _room;
+    loop::Waker _room;
 
     std::mutex _mutex;  ///< guards the members below, and the readers' wake-up state
     std::deque<OperationBlock> _blocks;

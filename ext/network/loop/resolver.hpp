@@ -19,7 +19,7 @@ namespace ycsbpy::loop {
 class Lookup {
   public:
     /// Signal `waiting` when the lookup has finished. Returns false if it has already finished.
-    [[nodiscard]] bool join(const std::shared_ptr<const Nudge>& waiting) {
+    [[nodiscard]] bool join(const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
         if (!_is_done) {
             _waiting.push_back(waiting);
@@ -47,7 +47,7 @@ class Lookup {
 
   private:
     std::mutex _mutex;
-    std::vector<std::shared_ptr<const Nudge>> _waiting;
+    std::vector<std::shared_ptr<const Waker>> _waiting;
     std::vector<Endpoint> _endpoints;
     bool _is_done = false;
 };
@@ -58,7 +58,7 @@ class Resolver {
   public:
     /// Start to look up HOST:PORT, or join a running lookup of it. `waiting` is signalled when it has finished.
     [[nodiscard]] std::shared_ptr<Lookup> look_up(const std::string& address,
-                                                  const std::shared_ptr<const Nudge>& waiting) {
+                                                  const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
         std::weak_ptr<Lookup>& under_way = _under_way[address];
         if (auto lookup = under_way.lock(); lookup != nullptr && lookup->join(waiting)) {

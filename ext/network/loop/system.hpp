@@ -2,7 +2,7 @@
 // also works on macOS. Both define:
 //
 //   `Event`, `kReadable`, `kWritable`, `kFailed`, `Poller`: wait for sockets
-//   `Nudge`: wakes a waiting reactor from another thread
+//   `Waker`: wakes a waiting reactor from another thread
 //   `open_socket`, `accept_from`, `kSendFlags`: non-blocking, close-on-exec sockets that raise no SIGPIPE
 //   `allow_blocking_reads`: lets a thread wait in `recv`, where the system supports it
 //   `limit_silence`: closes a connection whose peer does not acknowledge sent data

@@ -79,9 +79,9 @@ class Poller {
     [[maybe_unused]] bool _has_pwait2 = true;
 };
 
-class Nudge {
+class Waker {
   public:
-    Nudge() : _fd(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
+    Waker() : _fd(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
         if (!_fd) {
             throw std::system_error(errno, std::generic_category(), "eventfd");
         }

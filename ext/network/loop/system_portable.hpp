@@ -103,9 +103,9 @@ inline Fd prepared_socket(Fd fd) noexcept {
 
 }  // namespace detail
 
-class Nudge {
+class Waker {
   public:
-    Nudge() {
+    Waker() {
         std::array<int, 2> ends{};
         if (::pipe(ends.data()) != 0) {
             throw std::system_error(errno, std::generic_category(), "pipe");

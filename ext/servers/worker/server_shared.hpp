@@ -28,21 +28,21 @@ class Mailbox {
             _letters.push_back(std::move(letter));
             _has_mail = true;
         }
-        _nudge.give();
+        _waker.give();
     }
-    void nudge() const noexcept { _nudge.give(); }
+    void wake() const noexcept { _waker.give(); }
 
     [[nodiscard]] std::vector<Letter> take() {
-        _nudge.take();
+        _waker.take();
         const std::lock_guard lock(_mutex);
         _has_mail = false;
         return std::exchange(_letters, {});
     }
     [[nodiscard]] bool has_mail() const noexcept { return _has_mail; }
-    [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
   private:
-    loop::Nudge _nudge;
+    loop::Waker _waker;
     std::mutex _mutex;
     std::vector<Letter> _letters;
     std::atomic<bool> _has_mail{false};
@@ -88,7 +88,7 @@ class ServerShared final : public engine::SharedPhase {
   private:
     void wake_threads() noexcept override {
         for (const auto& mailbox : mailboxes) {
-            mailbox.nudge();
+            mailbox.wake();
         }
     }
 

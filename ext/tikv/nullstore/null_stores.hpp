@@ -25,7 +25,7 @@ class NullStores {
     /// Listens on one free port of 127.0.0.1 for each store. Throws std::system_error if that fails.
     NullStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0, const Delay& delay = {})
         : _answers(value), _drop_after(drop_after), _delays(delay), _room(kReadRoom) {
-        _reactor.add(_nudge.fd(), loop::kReadable, kNudge);
+        _reactor.add(_waker.fd(), loop::kReadable, kWakerId);
         for (std::size_t i = 0; i < stores; ++i) {
             _listeners.push_back(listen_somewhere());
             _reactor.add(_listeners.back().get(), loop::kReadable, i);
@@ -59,7 +59,7 @@ class NullStores {
         for (const loop::Event& event : events) {
             if (event.data.u64 < _listeners.size()) {
                 accept_all(_listeners[event.data.u64].get());
-            } else if (event.data.u64 != kNudge) {
+            } else if (event.data.u64 != kWakerId) {
                 serve(event.data.u64 - _listeners.size());
             }
         }
@@ -68,7 +68,7 @@ class NullStores {
 
     void stop() noexcept {
         _stopped.store(true);
-        _nudge.give();
+        _waker.give();
     }
 
     /// Move the service times of commands in batches, from reading to writing, into `recorder`, which must have one
@@ -88,7 +88,7 @@ class NullStores {
     }
 
   private:
-    static constexpr std::uint64_t kNudge = ~std::uint64_t{0};
+    static constexpr std::uint64_t kWakerId = ~std::uint64_t{0};
     static constexpr std::size_t kReadRoom = std::size_t{256} << 10;
 
     [[nodiscard]] static loop::Fd listen_somewhere() {
@@ -170,7 +170,7 @@ class NullStores {
     Delays _delays;
     Recorder _times{1, 1, false};
     std::vector<std::byte> _room;
-    loop::Nudge _nudge;
+    loop::Waker _waker;
     loop::Reactor _reactor;
     std::vector<loop::Fd> _listeners;
     std::vector<Place> _sessions;

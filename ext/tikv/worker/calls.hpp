@@ -100,7 +100,7 @@ struct alignas(64) Call : CallOptions {
 class CallLane {
   public:
     /// A file descriptor that is readable while calls are queued.
-    [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
     /// Hand over the calls, and empty the vector.
     void put(std::vector<Call*>& calls) {
@@ -113,14 +113,14 @@ class CallLane {
         lock.unlock();
         calls.clear();
         if (is_first) {
-            _nudge.give();
+            _waker.give();
         }
     }
 
     /// Move all queued calls into the vector, replacing its contents.
     void take(std::vector<Call*>& calls) {
         calls.clear();
-        _nudge.take();
+        _waker.take();
         {
             const std::lock_guard lock(_mutex);
             _calls.swap(calls);
@@ -144,7 +144,7 @@ class CallLane {
         }
     }
 
-    loop::Nudge _nudge;
+    loop::Waker _waker;
     std::mutex _mutex;
     std::vector<Call*> _calls;
 };

@@ -266,7 +266,7 @@ class Connections {
     std::map<std::uint64_t, Pool> _pools;  ///< a hash table would need a division for each command
     std::vector<std::unique_ptr<Connection>> _all;
     std::vector<State> _states;
-    std::shared_ptr<const loop::Nudge> _looked_up = std::make_shared<const loop::Nudge>();
+    std::shared_ptr<const loop::Waker> _looked_up = std::make_shared<const loop::Waker>();
     std::unordered_map<std::uint32_t, std::shared_ptr<loop::Lookup>> _lookups;
     std::vector<std::uint32_t> _dirty;
     std::vector<std::uint32_t> _flushing;  ///< swapped with `_dirty`, so that `flush` does not allocate

@@ -58,19 +58,19 @@ class Inbox {
             const std::lock_guard lock(_mutex);
             _answered.push_back(std::move(answered));
         }
-        _nudge.give();
+        _waker.give();
     }
     void put(LockAnswer answer) {
         {
             const std::lock_guard lock(_mutex);
             _lock_answers.push_back(std::move(answer));
         }
-        _nudge.give();
+        _waker.give();
     }
-    void nudge() const noexcept { _nudge.give(); }
+    void wake() const noexcept { _waker.give(); }
 
     [[nodiscard]] std::vector<std::shared_ptr<const Answered>> take() {
-        _nudge.take();
+        _waker.take();
         const std::lock_guard lock(_mutex);
         return std::exchange(_answered, {});
     }
@@ -78,10 +78,10 @@ class Inbox {
         const std::lock_guard lock(_mutex);
         return std::exchange(_lock_answers, {});
     }
-    [[nodiscard]] int fd() const noexcept { return _nudge.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
   private:
-    loop::Nudge _nudge;
+    loop::Waker _waker;
     std::mutex _mutex;
     std::vector<std::shared_ptr<const Answered>> _answered;
     std::vector<LockAnswer> _lock_answers;
@@ -140,7 +140,7 @@ struct Shared final : SharedPhase {
   private:
     void wake_threads() noexcept override {
         for (const Inbox& inbox : inboxes) {
-            inbox.nudge();
+            inbox.wake();
         }
     }
 
