@@ -27,7 +27,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.fleet.counts import pack_series, with_total
-from ycsbpy.fleet.crew import Crew, _share_of
+from ycsbpy.fleet.crew import WorkerPool, _share_of
 from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Link
 from ycsbpy.fleet.messages import ExactWindow, Tick
@@ -94,9 +94,9 @@ def _timeouts(seconds: int = 1) -> dict[str, Series]:
     return {"READ-FAILED": _series(20e9, 1, seconds)}
 
 
-def _merged_window(crew: Crew, order: PhaseOrder, stores: int, *, is_outage: bool) -> Window:
-    live = Live(order, crew._members)
-    for member in crew._members:
+def _merged_window(crew: WorkerPool, order: PhaseOrder, stores: int, *, is_outage: bool) -> Window:
+    live = Live(order, crew._workers)
+    for member in crew._workers:
         series = _timeouts() if is_outage else _successes()
         served = {store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.coarse()) for store in range(stores)}
         progress = Progress(Phase.RUN, window=window_of(0, NS_PER_SECOND, series, {} if is_outage else served))
@@ -127,10 +127,10 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     values = {"recordcount": 10**9, "maxexecutiontime": seconds, "target": 2 * RATE * workers, "allowerrors": "100%"}
     job = with_reports(Job.of("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
     running, plan = RunningJob(job, Silent(), print, StopSignal()), phase_plans(job, load_first=False)[-1]
-    crew = Crew([_NoLink("worker", "host") for _ in range(workers)], running, print)
+    crew = WorkerPool([_NoLink("worker", "host") for _ in range(workers)], running, print)
     order = PhaseOrder(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
-    live = crew._live = Live(order, crew._members)
+    live = crew._live = Live(order, crew._workers)
     job.journal.following(Sinks(), plan, running.document(), print)
     job.journal.begin(time.time_ns())
     for second in range(seconds):
@@ -141,7 +141,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         job.journal.progress(Progress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
         if second % 1000 == 0 and job.journal._saving is not None:  # in a real run, its thread has time
             job.journal._saving.result()
-    for member in crew._members:
+    for member in crew._workers:
         summary = _share_of(plan, member.shard).summary(_counts_of_worker(seconds))
         member.document = job.document([summary], cluster={"pd": "simulated"})
 

@@ -16,7 +16,7 @@ from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.fleet import local, worker, workers
-from ycsbpy.fleet.crew import Crew
+from ycsbpy.fleet.crew import WorkerPool
 from ycsbpy.fleet.member import Link
 from ycsbpy.fleet.messages import Result, unpack
 from ycsbpy.fleet.workers import on_workers
@@ -233,12 +233,12 @@ class Wrong(Numbered):
 
 
 def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
-    def hear(crew, member, data, hear=Crew._hear):
+    def hear(crew, member, data, hear=WorkerPool._hear):
         if isinstance(unpack(data), Result):
             member.link.lost("it has ended")
         hear(crew, member, data)
 
-    monkeypatch.setattr(Crew, "_hear", hear)
+    monkeypatch.setattr(WorkerPool, "_hear", hear)
     summary = run(workload=Wrong(), workers=2)
     assert summary.integrity_violations == 60
     assert (summary.problems[0].kind, summary.problems[0].exit_code) == (Kind.WRONG_DATA, 3)

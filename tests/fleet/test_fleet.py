@@ -14,10 +14,10 @@ from ycsbpy.config import make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.counts import SeriesSum, pack_series
-from ycsbpy.fleet.crew import Crew
+from ycsbpy.fleet.crew import WorkerPool
 from ycsbpy.fleet.dask_workers import _hosts, _offset_ns
 from ycsbpy.fleet.live import Live
-from ycsbpy.fleet.member import Link, Member
+from ycsbpy.fleet.member import Link, WorkerState
 from ycsbpy.fleet.messages import ExactWindow, Tick
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
@@ -67,7 +67,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
 
 def two_workers(**plan):
     """The workers, their sum, and the order whose observer gets that."""
-    members = [Member(Shard(index, 2), Mute(f"worker {index}", "host"), 0.0) for index in range(2)]
+    members = [WorkerState(Shard(index, 2), Mute(f"worker {index}", "host"), 0.0) for index in range(2)]
     order = PhaseOrder(PhasePlan(Phase.RUN, None, **plan), None, None, None, observer=Seen())
     return members, Live(order, members), order
 
@@ -216,8 +216,8 @@ def test_objectives_are_judged_for_all_workers_together():
 def crew_of(count, now_s=lambda: 0, **properties):
     job = Job.of("run", "tikv", make_config({"recordcount": 10, "operationcount": 10, "threadcount": 2, **properties}))
     links = [Mute(f"worker {index}", "host") for index in range(count)]
-    crew = Crew(links, RunningJob(job, Seen(), print, StopSignal()), print, now_s)
-    return crew, crew._members, phase_plans(job, load_first=False)[-1]
+    crew = WorkerPool(links, RunningJob(job, Seen(), print, StopSignal()), print, now_s)
+    return crew, crew._workers, phase_plans(job, load_first=False)[-1]
 
 
 def merged(crew, plan):

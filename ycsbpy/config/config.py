@@ -529,7 +529,7 @@ def _build(written: Sequence[_Written], warnings: list[str], *, lenient: bool, e
             unset = [one for one, is_set in used.items() if not is_set]
             warnings += _unset_variable_warnings(item, unset, has_secret=_has_secret(item, entry))
             if entry.name.endswith(".*"):
-                entry = _member_of(entry, item)
+                entry = _instantiate_wildcard(entry, item)
                 table[entry.name] = entry
             settings[entry.name] = _setting(entry, final, warnings)
     if len(warnings) > _MOST_WARNINGS:
@@ -538,7 +538,7 @@ def _build(written: Sequence[_Written], warnings: list[str], *, lenient: bool, e
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
-def _member_of(family: Property, item: _Written) -> Property:
+def _instantiate_wildcard(family: Property, item: _Written) -> Property:
     """Create a concrete property from a wildcard such as ``mysql.session.*``, so that reports and sweeps show it."""
     member, prefix = copy.copy(family), family.name.removesuffix("*")
     object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid

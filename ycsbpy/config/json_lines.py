@@ -11,7 +11,7 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["json_object", "member", "unexpected", "word"]
+__all__ = ["json_object", "typed_field", "unexpected", "word"]
 
 _Meaning = TypeVar("_Meaning")
 
@@ -27,7 +27,7 @@ def json_object(line: str) -> dict[str, Any]:
     return {name.lower(): inner for name, inner in value.items()}
 
 
-def member(members: Mapping[str, Any], name: str, types: tuple[type, ...], expected: str) -> Any:
+def typed_field(members: Mapping[str, Any], name: str, types: tuple[type, ...], expected: str) -> Any:
     """Return a JSON field, or raise ``ValueError`` if its type is not in ``types``."""
     value = members.get(name)
     if type(value) not in types:

@@ -17,7 +17,7 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.live import Live
-from ycsbpy.fleet.member import Figures, Member
+from ycsbpy.fleet.member import Figures, WorkerState
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_LOGINS
@@ -38,14 +38,14 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["Crew"]
+__all__ = ["WorkerPool"]
 
 _LEAD_PER_WORKER_NS = 5_000_000
 _GIVE_UP_S = 10.0
 """How long workers may take to exit after a forced stop, which abandons their operations in flight."""
 
 
-class Crew:
+class WorkerPool:
     """Coordinates the workers of one job, each of which runs one shard. Their status lines go to ``say``."""
 
     def __init__(
@@ -54,7 +54,7 @@ class Crew:
         self._running = running
         self._say = say
         self._now_s = now_s
-        self._members = [Member(Shard(index, len(links)), link, now_s()) for index, link in enumerate(links)]
+        self._workers = [WorkerState(Shard(index, len(links)), link, now_s()) for index, link in enumerate(links)]
         self._news = asyncio.Event()
         self._live: Live | None = None
         """The combined progress of the current phase. ``None`` before the first phase, while workers wait and touch no
@@ -65,19 +65,19 @@ class Crew:
         self._started_wall_ns, self._started_s = 0, 0.0
         self._forced_s: float | None = None
         self._result: Document | None = None
-        for member in self._members:
-            member.link.heard = partial(self._hear, member)
-            member.link.lost = partial(self._lose, member)
+        for worker in self._workers:
+            worker.link.heard = partial(self._hear, worker)
+            worker.link.lost = partial(self._lose, worker)
 
     async def begin(self, job: bytes) -> None:
         """Send the pickled ``JobFacts`` to the workers and wait until all have validated the job. Re-raises a worker's
         error."""
-        for member in self._members:
-            await member.link.open()  # one at a time, for more accurate clock offsets
-            member.heard_s = self._now_s()
-            on_host = sum(other.link.host == member.link.host for other in self._members)
-            _send(member, messages.Order(job, member.shard, on_host))
-        await self._wait_until(lambda: all(member.is_checked for member in self._members) or bool(self._failure()))
+        for worker in self._workers:
+            await worker.link.open()  # one at a time, for more accurate clock offsets
+            worker.heard_s = self._now_s()
+            on_host = sum(other.link.host == worker.link.host for other in self._workers)
+            _send(worker, messages.Order(job, worker.shard, on_host))
+        await self._wait_until(lambda: all(worker.is_checked for worker in self._workers) or bool(self._failure()))
         if failure := self._failure():
             raise failure
 
@@ -87,7 +87,7 @@ class Crew:
         Raises the error of a worker that cannot start, or ``Interrupted`` if the job was stopped before any phase.
         """
         is_step = self._running.job.search is not None
-        self._is_measuring, self._live = False, Live(order, self._members)
+        self._is_measuring, self._live = False, Live(order, self._workers)
         if is_step:
             self._order_step(order)
         await self._follow(order, self._live)
@@ -105,41 +105,41 @@ class Crew:
         report."""
         if self._result is not None:
             return self._result
-        for member in self._members:
-            member.figures.are_complete = True
-            _send(member, messages.Finish())
+        for worker in self._workers:
+            worker.figures.are_complete = True
+            _send(worker, messages.Finish())
         with self._passing_on(self._running.stop):
-            await self._wait_until(lambda: all(member.has_ended for member in self._members))
-        for member in self._members:
-            if member.error is not None and not isinstance(member.error, Interrupted):
-                self._running.problems.append(member.problem_of_loss())
+            await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
+        for worker in self._workers:
+            if worker.error is not None and not isinstance(worker.error, Interrupted):
+                self._running.problems.append(worker.problem_of_loss())
         empty = self._running.job.document(())
-        return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._members})
+        return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._workers})
 
     async def close(self) -> None:
         """Force any workers that are still running to stop, for example after an error."""
         self._forced_s = self._forced_s or self._now_s()
-        for member in self._members:
-            _send(member, messages.Stop(INTERRUPT, is_forced=True))
-            _send(member, messages.Finish())
-        await self._wait_until(lambda: all(member.has_ended for member in self._members))
+        for worker in self._workers:
+            _send(worker, messages.Stop(INTERRUPT, is_forced=True))
+            _send(worker, messages.Finish())
+        await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
 
     # ---- running a phase
 
     def _order_step(self, order: PhaseOrder) -> None:
-        for member in self._members:
-            member.figures, member.held_back = Figures(), None
-            if member.lost:
-                member.document = None
-            elif not member.has_ended:
-                member.document = member.error = None
-                _send(member, messages.RunStep(_share_of(order.plan, member.shard), order.workload.seed))
+        for worker in self._workers:
+            worker.figures, worker.held_back = Figures(), None
+            if worker.lost:
+                worker.document = None
+            elif not worker.has_ended:
+                worker.document = worker.error = None
+                _send(worker, messages.RunStep(_share_of(order.plan, worker.shard), order.workload.seed))
 
     async def _follow(self, order: PhaseOrder, live: Live) -> None:
         """Wait until each worker has a result."""
 
         def have_results() -> bool:
-            return not any(member.is_busy for member in self._members)
+            return not any(worker.is_busy for worker in self._workers)
 
         def is_over() -> bool:
             return have_results() or showing.done()
@@ -155,9 +155,9 @@ class Crew:
             if showing.done():
                 showing.result()  # an observer has raised an exception
             if failure := self._failure():
-                if any(member.error is not None and not member.has_ended for member in self._members):
-                    for member in self._members:  # the search may go on with fewer clients
-                        _send(member, messages.Stop(INTERRUPT, is_forced=True, is_for_step=True))
+                if any(worker.error is not None and not worker.has_ended for worker in self._workers):
+                    for worker in self._workers:  # the search may go on with fewer clients
+                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_step=True))
                     await self._wait_until(have_results)
                 raise failure
         live.end()
@@ -169,8 +169,8 @@ class Crew:
             is_for_step = stop is not self._running.stop
             if stop.forced and not is_for_step:
                 self._forced_s = self._forced_s or self._now_s()
-            for member in self._members:
-                _send(member, messages.Stop(stop.reason, stop.forced, is_for_step))
+            for worker in self._workers:
+                _send(worker, messages.Stop(stop.reason, stop.forced, is_for_step))
 
         return stop.listening(pass_on)
 
@@ -178,54 +178,54 @@ class Crew:
         """Return the error that prevents the measured phase from starting, if any."""
         if self._is_measuring or self._running.stop.reason:
             return None
-        for member in self._members:
-            if isinstance(member.error, DriverError):  # such as a library that only this worker lacks
-                return DriverError(f"{member.link.name} on {member.link.host}: {member.error}")
-            if member.error is not None:
-                return member.error
-            if member.lost and not self.has_started:
-                return ClusterError(f"{member.link.name}: could not begin: {member.lost}")
+        for worker in self._workers:
+            if isinstance(worker.error, DriverError):  # such as a library that only this worker lacks
+                return DriverError(f"{worker.link.name} on {worker.link.host}: {worker.error}")
+            if worker.error is not None:
+                return worker.error
+            if worker.lost and not self.has_started:
+                return ClusterError(f"{worker.link.name}: could not begin: {worker.lost}")
         return None
 
     def _answer(self) -> None:
         """Release the barrier if every busy worker has reached it."""
-        busy = [member for member in self._members if member.is_busy]
-        if self._live is None or not busy or not all(member.question for member in busy) or self._failure():
+        busy = [worker for worker in self._workers if worker.is_busy]
+        if self._live is None or not busy or not all(worker.question for worker in busy) or self._failure():
             return
         values = tuple(
-            member.question.value if isinstance(member.question, messages.Waiting) else None for member in self._members
+            worker.question.value if isinstance(worker.question, messages.Waiting) else None for worker in self._workers
         )
-        waiting = [member for member in busy if isinstance(member.question, messages.Waiting)]
-        for member in waiting:
-            member.question, member.held_back = None, messages.Proceed(values)
+        waiting = [worker for worker in busy if isinstance(worker.question, messages.Waiting)]
+        for worker in waiting:
+            worker.question, worker.held_back = None, messages.Proceed(values)
         if not waiting:
             self._start(busy, self._live)
 
     def _release_held_back(self) -> None:
         """Send the queued ``Proceed`` messages. Before the measured phase, workers log in to the database, so only
         ``MAX_LOGINS`` proceed at a time."""
-        unblocked = [member for member in self._members if member.is_busy and member.question is None]
-        working = sum(member.held_back is None for member in unblocked)
-        for member in unblocked:
-            if member.held_back is not None and (self._is_measuring or working < MAX_LOGINS):
-                _send(member, member.held_back)
-                member.held_back, working = None, working + 1
+        unblocked = [worker for worker in self._workers if worker.is_busy and worker.question is None]
+        working = sum(worker.held_back is None for worker in unblocked)
+        for worker in unblocked:
+            if worker.held_back is not None and (self._is_measuring or working < MAX_LOGINS):
+                _send(worker, worker.held_back)
+                worker.held_back, working = None, working + 1
 
-    def _start(self, members: Sequence[Member], live: Live) -> None:
+    def _start(self, workers: Sequence[WorkerState], live: Live) -> None:
         """Send a common start time to the workers that are ready."""
-        lead_ns = members[0].link.lead_ns + _LEAD_PER_WORKER_NS * len(members)
+        lead_ns = workers[0].link.lead_ns + _LEAD_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
         start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
         if not self._is_measuring:
             self._started_wall_ns = time.time_ns() + lead_ns
             self._started_s = self._now_s() + lead_ns / NS_PER_SECOND
-            self._is_measuring = members[0].question != messages.Ready(Phase.WARMUP)
+            self._is_measuring = workers[0].question != messages.Ready(Phase.WARMUP)
             if self._is_measuring:
                 live.begin(self._started_wall_ns)
-        for member in members:
-            member.question = None
-            _send(member, messages.StartAt(start_ns + member.link.clock_offset_ns))
+        for worker in workers:
+            worker.question = None
+            _send(worker, messages.StartAt(start_ns + worker.link.clock_offset_ns))
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
         """Wait until the condition holds. Workers that time out meanwhile are marked as lost."""
@@ -236,21 +236,21 @@ class Crew:
                 await asyncio.wait_for(self._news.wait(), 1.0)
             now_s = self._now_s()
             stood_still = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
-            for member in self._members:
-                member.heard_s += stood_still
-                limit_s = member.longest_silence_s(has_started=self.has_started, is_forced=self._running.stop.forced)
-                if now_s - member.heard_s > limit_s:
-                    hint = "" if member.is_checked else "; perhaps it runs another task"
-                    self._lose(member, f"nothing heard for {limit_s:.0f} s{hint}")
-                elif self._forced_s and now_s - self._forced_s > _GIVE_UP_S and not member.figures.are_complete:
-                    self._lose(member, f"it has not stopped within {_GIVE_UP_S:.0f} s")
+            for worker in self._workers:
+                worker.heard_s += stood_still
+                limit_s = worker.longest_silence_s(has_started=self.has_started, is_forced=self._running.stop.forced)
+                if now_s - worker.heard_s > limit_s:
+                    hint = "" if worker.is_checked else "; perhaps it runs another task"
+                    self._lose(worker, f"nothing heard for {limit_s:.0f} s{hint}")
+                elif self._forced_s and now_s - self._forced_s > _GIVE_UP_S and not worker.figures.are_complete:
+                    self._lose(worker, f"it has not stopped within {_GIVE_UP_S:.0f} s")
 
     # ---- messages
 
-    def _hear(self, member: Member, data: bytes) -> None:
-        if member.has_ended:
+    def _hear(self, worker: WorkerState, data: bytes) -> None:
+        if worker.has_ended:
             return
-        member.heard_s = self._now_s()
+        worker.heard_s = self._now_s()
         running = self._running
         match message := messages.unpack(data):
             case messages.Line(text):
@@ -258,29 +258,29 @@ class Crew:
             case messages.Noticed(problem):
                 (self._live or running.observer).problem(problem)
             case messages.Tick() if self._live is not None:
-                self._live.add(member, message)
+                self._live.add(worker, message)
             case messages.Waiting() | messages.Ready():
-                member.question, member.is_checked = message, True
+                worker.question, worker.is_checked = message, True
                 self._changed()
             case messages.Result(document, is_of_step, stop_reason):
-                member.document, member.has_ended, member.question = document, not is_of_step, None
+                worker.document, worker.has_ended, worker.question = document, not is_of_step, None
                 if stop_reason and not running.stop.reason:
                     running.stop.request(stop_reason)
                 self._changed()
             case messages.Failed(error, is_of_step):
-                member.error, member.has_ended, member.question = error, not is_of_step, None
-                member.lost_s = member.heard_s
+                worker.error, worker.has_ended, worker.question = error, not is_of_step, None
+                worker.lost_s = worker.heard_s
                 self._changed()
 
-    def _lose(self, member: Member, why: str) -> None:
+    def _lose(self, worker: WorkerState, why: str) -> None:
         """Mark a worker as lost, abort it, and continue with the others."""
-        if member.has_ended:
+        if worker.has_ended:
             return
-        member.lost, member.has_ended, member.question = why, True, None
-        member.link.give_up()
-        member.lost_s = self._now_s()
+        worker.lost, worker.has_ended, worker.question = why, True, None
+        worker.link.give_up()
+        worker.lost_s = self._now_s()
         if self._live is not None and self.has_started:
-            self._live.problem(member.problem_of_loss())
+            self._live.problem(worker.problem_of_loss())
         self._changed()
 
     def _changed(self) -> None:
@@ -295,35 +295,35 @@ class Crew:
         everything = job.config.everything()  # the merged metrics are checked against these settings
         if job.search is not None:
             everything |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
-        documents = {member.shard: self._document_of(member, plan, everything) for member in self._members}
+        documents = {worker.shard: self._document_of(worker, plan, everything) for worker in self._workers}
         return merge_shards(documents, None if self._live is None else self._live.windows)
 
-    def _document_of(self, member: Member, plan: PhasePlan, everything: dict[str, str]) -> Document:
+    def _document_of(self, worker: WorkerState, plan: PhasePlan, everything: dict[str, str]) -> Document:
         """Return a worker's report with its start time on the parent's clock.
 
         The start is the common start plus the worker's delay. The wall clock of the worker's machine is ignored.
         """
-        started_wall_ns = self._started_wall_ns + member.figures.late_ns
-        document = member.document
+        started_wall_ns = self._started_wall_ns + worker.figures.late_ns
+        document = worker.document
         if document is None:
-            return replace(self._running.job.document(self._phases_of_lost(member, plan)), everything=everything)
+            return replace(self._running.job.document(self._phases_of_lost(worker, plan)), everything=everything)
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
         return replace(document, phases=phases, everything=everything)
 
-    def _phases_of_lost(self, member: Member, plan: PhasePlan) -> list[Summary]:
+    def _phases_of_lost(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
-        phases = (phase for one in self._members if one.document for phase in one.document.phases)
-        others_ns = max((phase.elapsed_ns for phase in phases), default=member.figures.end_ns)
-        share, wall_ns = _share_of(plan, member.shard), self._started_wall_ns
-        return [member.summary_of_lost(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)]
+        phases = (phase for one in self._workers if one.document for phase in one.document.phases)
+        others_ns = max((phase.elapsed_ns for phase in phases), default=worker.figures.end_ns)
+        share, wall_ns = _share_of(plan, worker.shard), self._started_wall_ns
+        return [worker.summary_of_lost(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)]
 
 
-def _send(member: Member, message: messages.ToWorker) -> None:
-    if not member.has_ended:
-        member.link.send(messages.pack(message))
+def _send(worker: WorkerState, message: messages.ToWorker) -> None:
+    if not worker.has_ended:
+        worker.link.send(messages.pack(message))
 
 
 def _share_of(plan: PhasePlan, shard: Shard) -> PhasePlan:

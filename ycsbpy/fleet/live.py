@@ -22,7 +22,7 @@ from ycsbpy.runner.live_objectives import LiveObjectives
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.fleet.member import Member
+    from ycsbpy.fleet.member import WorkerState
     from ycsbpy.fleet.messages import Tick
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
@@ -41,15 +41,15 @@ class Live:
     SLOs are evaluated on the combined measurements.
     """
 
-    def __init__(self, order: PhaseOrder, members: Sequence[Member]) -> None:
+    def __init__(self, order: PhaseOrder, workers: Sequence[WorkerState]) -> None:
         self.objectives = LiveObjectives(order.plan, order.stop, lambda _: self._target)
         self.windows = WindowLog()
         """The per-second timeline of the measured phase. Only the parent keeps it."""
         self._order = order
-        self._members = members
+        self._workers = workers
         self._target: float | None = None
         self._told: set[str] = set()
-        self._unmeasured: dict[Member, Progress] = {}
+        self._unmeasured: dict[WorkerState, Progress] = {}
         self._window, self._window_inner = SeriesSum(), SeriesSum()
         self._stores: list[dict[int, StoreWindow]] = []
         self._shown_ns = 0
@@ -62,22 +62,22 @@ class Live:
             self._told.add(pattern)
             self._order.observer.problem(problem)
 
-    def add(self, member: Member, tick: Tick) -> None:
+    def add(self, worker: WorkerState, tick: Tick) -> None:
         """Add one second of measurements from a worker."""
         if tick.exact is None:
-            self._add_unmeasured(member, tick.progress)
+            self._add_unmeasured(worker, tick.progress)
             return
-        member.figures.add(tick.progress, tick.exact)
+        worker.figures.add(tick.progress, tick.exact)
         self._window.add(tick.exact.series)
         self._window_inner.add(tick.exact.inner)
         if tick.progress.window is not None:
             self._stores.append(dict(tick.progress.window.stores))
 
-    def _add_unmeasured(self, member: Member, progress: Progress) -> None:
+    def _add_unmeasured(self, worker: WorkerState, progress: Progress) -> None:
         """Show the progress of a warm-up or unmeasured load, once every worker has reported a second."""
-        is_ahead = member in self._unmeasured  # another worker lags, or has no such phase
-        self._unmeasured[member] = progress
-        if is_ahead or len(self._unmeasured) >= sum(one.is_busy for one in self._members):
+        is_ahead = worker in self._unmeasured  # another worker lags, or has no such phase
+        self._unmeasured[worker] = progress
+        if is_ahead or len(self._unmeasured) >= sum(one.is_busy for one in self._workers):
             parts, self._unmeasured = [one for one in self._unmeasured.values() if one.phase == progress.phase], {}
             windows = [part.window for part in parts if part.window is not None]
             series, stores = added(one.series for one in windows), added(one.stores for one in windows)
@@ -94,7 +94,7 @@ class Live:
         waited = 0.0
         while True:
             await asyncio.sleep(_LOOK_S)
-            ends = [one.figures.end_ns for one in self._members if one.is_busy and not one.figures.are_complete]
+            ends = [one.figures.end_ns for one in self._workers if one.is_busy and not one.figures.are_complete]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._shown_ns + NS_PER_SECOND // 2
             waited = waited + _LOOK_S if is_new else 0.0
@@ -105,13 +105,13 @@ class Live:
     def end(self) -> None:
         """Publish the measurements of the final, partial second."""
         if self._stores:
-            self._show(max(self._shown_ns + 1, *(member.figures.end_ns for member in self._members)))
+            self._show(max(self._shown_ns + 1, *(worker.figures.end_ns for worker in self._workers)))
 
     def _show(self, end_ns: int) -> None:
         start_ns, self._shown_ns = self._shown_ns, end_ns
         series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
         self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
-        progress = reduce(add_fields, filter(None, (member.figures.progress for member in self._members)))
+        progress = reduce(add_fields, filter(None, (worker.figures.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.take(records_by_kind))
         self._target = progress.target

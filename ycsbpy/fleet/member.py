@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ANSWER_S", "SILENT_S", "Figures", "Link", "Member"]
+__all__ = ["ANSWER_S", "SILENT_S", "Figures", "Link", "WorkerState"]
 
 ANSWER_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
@@ -85,7 +85,7 @@ class Figures:
 
 
 @dataclass(eq=False, slots=True)
-class Member:
+class WorkerState:
     """The parent's record of one worker.
 
     ``heard_s`` is the time of its last message, and ``lost`` is the reason if it ended without a result.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
-    from ycsbpy.fleet.crew import Crew
+    from ycsbpy.fleet.crew import WorkerPool
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Perform, Say
     from ycsbpy.jobs.running_job import RunningJob
@@ -53,7 +53,7 @@ def on_workers(where: str | None) -> Perform:
         try:
             return await perform_async(job, say=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
-            if workers.where != AUTO or job.command != "run" or workers.crew is None or workers.crew.has_started:
+            if workers.where != AUTO or job.command != "run" or workers.pool is None or workers.pool.has_started:
                 raise
             say("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
@@ -96,13 +96,13 @@ class _Workers:
     where: str
     said: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
-    crew: Crew | None = None
+    pool: WorkerPool | None = None
 
     @property
     def are_remote(self) -> bool:
         return "://" in self.where
 
-    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> Crew | None:
+    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> WorkerPool | None:
         if self.are_remote:
             from ycsbpy.fleet.dask_workers import dask_workers
 
@@ -116,7 +116,7 @@ class _Workers:
         if count == 1 and not self.are_remote:
             return None
 
-        from ycsbpy.fleet.crew import Crew
+        from ycsbpy.fleet.crew import WorkerPool
         from ycsbpy.fleet.local import local_workers
         from ycsbpy.fleet.worker import IS_WORKER
 
@@ -128,10 +128,10 @@ class _Workers:
         packed = _pack_job(job)
         if not self.are_remote:
             links = await stack.enter_async_context(local_workers(count))
-        crew = self.crew = Crew(links[:count], running, partial(self._say_once, running))
-        stack.push_async_callback(crew.close)
-        await crew.begin(packed)
-        return crew
+        pool = self.pool = WorkerPool(links[:count], running, partial(self._say_once, running))
+        stack.push_async_callback(pool.close)
+        await pool.begin(packed)
+        return pool
 
     def _say_once(self, running: RunningJob, line: str) -> None:
         if line not in self.said:

@@ -14,7 +14,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
-from ycsbpy.config.json_lines import json_object, member, word
+from ycsbpy.config.json_lines import json_object, typed_field, word
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
@@ -114,7 +114,7 @@ def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], 
 def _nanoseconds(line: dict[str, Any], name: str) -> int:
     text = line.get(name)
     is_quoted = isinstance(text, str) and text.isdecimal() and len(text) <= 20  # usual for numbers of 64 bits
-    return int(line[name] if is_quoted else member(line, name, (int, float), "a number of nanoseconds"))
+    return int(line[name] if is_quoted else typed_field(line, name, (int, float), "a number of nanoseconds"))
 
 
 def _parsed(line: dict[str, Any]) -> Call | None:
@@ -124,7 +124,7 @@ def _parsed(line: dict[str, Any]) -> Call | None:
     began, ended = _nanoseconds(line, "began_ns"), _nanoseconds(line, "ended_ns")
     if ended < began:
         raise ValueError("the call ends before it begins")
-    key = str(member(line, "key", (str, int), "a string"))
-    value = None if line.get("value", "") is None else str(member(line, "value", (str, int), "a string or null"))
+    key = str(typed_field(line, "key", (str, int), "a string"))
+    value = None if line.get("value", "") is None else str(typed_field(line, "value", (str, int), "a string or null"))
     unknown = outcome is Outcome.UNKNOWN
     return Call(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)

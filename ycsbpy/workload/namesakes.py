@@ -51,7 +51,7 @@ def without_namesakes(workload: Workload) -> Workload:
     if _is_ours(type(workload)):
         return workload
     own = {name for name in _MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
-    usable = {name for name in own if name in _FIRST or _is_member(workload, name)}
+    usable = {name for name in own if name in _FIRST or _is_valid_override(workload, name)}
     if usable == own:
         return workload
     passed_on = {name: _passed_on(workload, name) for name in usable}
@@ -67,7 +67,7 @@ def settings_of(workload: Workload) -> WorkloadSettings | None:
     return settings
 
 
-def _is_member(workload: Workload, name: str) -> bool:
+def _is_valid_override(workload: Workload, name: str) -> bool:
     if name in _VALUES:
         return has_value(workload, name, _VALUES[name])
     if not has_method(workload, Workload, name):

@@ -16,7 +16,7 @@ from ycsbpy.databases.etcd.catalog import EtcdCatalog, in_parts
 from ycsbpy.databases.etcd.checks import check_intent
 from ycsbpy.databases.etcd.key_calls import EtcdAccess
 from ycsbpy.databases.etcd.left_out import MemberWatcher
-from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, Members, refusal
+from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, MemberConnections, refusal
 from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, connectors
 from ycsbpy.drivers.base import Driver
@@ -59,7 +59,7 @@ class EtcdDriver(Driver):
     def __init__(self, config: Config) -> None:
         table_prefix(config.text("table"))
         self.config = config
-        self.members = Members(connectors(config))
+        self.members = MemberConnections(connectors(config))
         self._calls = Calls(config.number("etcd.timeout"), refusal)
         self._fields = Fields(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")

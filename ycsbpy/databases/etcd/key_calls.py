@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.calls import Calls
-    from ycsbpy.databases.etcd.members import Members
+    from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.access import Pair, Transaction
 
 __all__ = ["EtcdAccess"]
@@ -68,7 +68,7 @@ class _ReadAnswer(NamedTuple):
 class _Table:
     """Builds and sends the etcd requests for one table. Revision 0 means the latest revision."""
 
-    def __init__(self, calls: Calls, members: Members, name: str) -> None:
+    def __init__(self, calls: Calls, members: MemberConnections, name: str) -> None:
         self._calls, self._members = calls, members
         self.prefix, self._end = table_range(name, b"")
 
@@ -131,7 +131,7 @@ class _Table:
 class EtcdAccess(AutoCommit):
     """A scenario's key-value access to one etcd table. Supports both transactions and raw calls."""
 
-    def __init__(self, calls: Calls, members: Members, config: Config, table: str, *, atomic: bool) -> None:
+    def __init__(self, calls: Calls, members: MemberConnections, config: Config, table: str, *, atomic: bool) -> None:
         super().__init__(calls.seconds)
         self.call_seconds = calls.seconds
         """The timeout for all attempts of a transaction, used instead of ``tikv.timeout``."""

@@ -13,7 +13,7 @@ from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.etcd.members import Members
+    from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["MemberWatcher"]
@@ -22,7 +22,7 @@ __all__ = ["MemberWatcher"]
 class MemberWatcher(ServerWatcher):
     """Reads etcd's counters during a phase, and warns about unreachable members, whose load went to the others."""
 
-    def __init__(self, members: Members, ask: Callable[[object], Awaitable[object]]) -> None:
+    def __init__(self, members: MemberConnections, ask: Callable[[object], Awaitable[object]]) -> None:
         super().__init__(lambda: read_etcd(members.connectors, ask), lambda: ask(MemberListRequest()))
         self._members = members
 

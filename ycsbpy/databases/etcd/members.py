@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["NO_SUCH_KEY", "OLD_TOKEN", "Channel", "EtcdConnector", "Members", "refusal", "status_result"]
+__all__ = ["NO_SUCH_KEY", "OLD_TOKEN", "Channel", "EtcdConnector", "MemberConnections", "refusal", "status_result"]
 
 _OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -210,7 +210,7 @@ class EtcdConnector(Connector[Channel]):
         return reason
 
 
-class Members(Connections[Channel]):
+class MemberConnections(Connections[Channel]):
     """Distributes calls round-robin over the connections to all etcd members.
 
     A disconnected member is reconnected in the background, so no call waits while another member is available.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.native_path import Words
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.etcd.members import Members
+    from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.native_path import NativeWork
     from ycsbpy.ops import Result
 
@@ -39,7 +39,7 @@ class EtcdAdapter(ServerAdapter):
     codec = "etcd"
     needs_all = False
 
-    def __init__(self, members: Members, config: Config) -> None:
+    def __init__(self, members: MemberConnections, config: Config) -> None:
         self._members = members
         self._config = config
         self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()

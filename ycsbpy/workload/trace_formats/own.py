@@ -12,7 +12,7 @@ import math
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.json_lines import json_object, member, unexpected, word
+from ycsbpy.config.json_lines import json_object, typed_field, unexpected, word
 from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
@@ -36,8 +36,8 @@ __all__ = ["OwnFormat", "line_of"]
 _FORMAT = Format("trace", 2)
 _KINDS = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITES = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
-_MEMBERS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
-_KNOWN = frozenset((*_MEMBERS, "number", _FORMAT.key))
+_OPERATION_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
+_KNOWN = frozenset((*_OPERATION_KEYS, "number", _FORMAT.key))
 _DECODER = json.JSONDecoder()
 _VALUES = 'an object with strings, such as {"field0": "x"}'
 
@@ -87,7 +87,7 @@ class OwnFormat(LineFormat):
             version = _FORMAT.version_of(members, f"{self._file}:{number}")
         as_bytes = version == 1 and "number" in members and line.isascii()
         kind = word(members, "kind", _KINDS)
-        key = checked_key(_encoded(member(members, "key", (str,), "a string"), as_bytes))
+        key = checked_key(_encoded(typed_field(members, "key", (str,), "a string"), as_bytes))
         size = _whole(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _whole(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _fields(members) if "fields" in members else None
@@ -108,7 +108,7 @@ class OwnFormat(LineFormat):
         if not self._unknown:
             return []
         unknown = f"{listed(self._unknown)} (from line {min(self._unknown.values())})"
-        return [f"unknown members are ignored: {unknown}; known are {', '.join(_MEMBERS)}"]
+        return [f"unknown members are ignored: {unknown}; known are {', '.join(_OPERATION_KEYS)}"]
 
 
 def _named(kind: int) -> str:
