@@ -8,7 +8,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import configured
-from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.rehearsal import DryRun
 from ycsbpy.scenario.steps import call_plain
 
 ZIPF = [rank**-0.8 for rank in range(1, 1001)]
@@ -58,7 +58,7 @@ def test_the_order_of_the_load(parallel_tables, rows):
     config = configured(
         ["oltp"], ["tables=2", "recordcount=1002", "rows_in_turn=1000", f"parallel_tables={parallel_tables}"]
     )
-    rehearsal = Rehearsal(config.scenario, config, seed=1)
+    rehearsal = DryRun(config.scenario, config, seed=1)
     for number, (suffix, row) in zip([0, 999, 1000, *range(1999, 2004)], rows, strict=True):
         [done] = rehearsal.perform(config.scenario.load_step, Phase.LOAD, [number])
         statement, values = done.calls[0].arguments

@@ -5,7 +5,7 @@ import pytest
 import ycsbpy
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import configured
-from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.rehearsal import DryRun
 from ycsbpy.tables.scenario_keys import key_pattern
 
 FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:9f", b"accounts"]
@@ -14,7 +14,7 @@ FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:
 @pytest.mark.parametrize("model", ["economy", "filesystem", "indexed", "sessions"])
 def test_a_model_has_all_its_keys_and_no_others(model):
     config = configured([model])
-    owns, rehearsal, scenario = key_pattern(config), Rehearsal(config.scenario, config, 7), config.scenario
+    owns, rehearsal, scenario = key_pattern(config), DryRun(config.scenario, config, 7), config.scenario
     done = rehearsal.perform(scenario.load_step, Phase.LOAD, range(500, 700))
     for step in scenario.operations.values():
         done += rehearsal.perform(step, Phase.RUN, range(30))

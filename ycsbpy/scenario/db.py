@@ -71,7 +71,7 @@ class Table:
     seconds: float
     has_sessions: bool = False
     database: str = ""
-    is_rehearsal: bool = False
+    is_dry_run: bool = False
     expected: frozenset[str] = frozenset()
     """The names of the errors that do not count as failures of this step."""
 
@@ -86,7 +86,7 @@ class Table:
             if self.access.survives_refusals and self.expected - {ROLLBACK}:
                 mode["is_expected"] = partial(expected_name, expected=self.expected)
             return mode
-        if asked in ISOLATION_LEVELS and not self.is_rehearsal:
+        if asked in ISOLATION_LEVELS and not self.is_dry_run:
             raise NotSupportedError(
                 f'{self.database} has no isolation level "{asked}"; write transaction="optimistic" or "pessimistic"'
             )

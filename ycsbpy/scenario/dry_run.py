@@ -10,7 +10,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal, may_need_answers
+from ycsbpy.scenario.rehearsal import ALL_CALLS, DryRun, may_need_answers
 from ycsbpy.scenario.steps import table_names
 from ycsbpy.wording import counted
 
@@ -49,14 +49,14 @@ def dry_run_lines(
     """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
     yield from _head_lines(scenario, config, workload, calls)
-    rehearsal, shown = Rehearsal(scenario, config, workload.seed or 0, calls, check_command), []
+    dry_run, shown = DryRun(scenario, config, workload.seed or 0, calls, check_command), []
     for step in scenario.schema_steps.values():
-        created = rehearsal.perform_once(step)
+        created = dry_run.perform_once(step)
         if "load" in commands or created.result.outcome:
             shown.append((created, "the schema"))
     if "sql" in calls:
-        shown += [(rehearsal.perform_once(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
-    loaded = _rehearse_load(rehearsal, config, records, is_for_run="run" in commands)
+        shown += [(dry_run.perform_once(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
+    loaded = _simulate_load(dry_run, config, records, is_for_run="run" in commands)
     for part, operations in loaded:
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
         shown += [(one, part) for place, one in enumerate(operations) if place < wanted or one.result.outcome]
@@ -65,17 +65,17 @@ def dry_run_lines(
         planned = len(records) - int(config.has_after_load)
         yield f"data     in memory, with {len(in_memory):,} of {counted(planned, 'record')}"
     if "run" in commands:
-        shown += [(rehearsal.perform_once(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
+        shown += [(dry_run.perform_once(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
         for number, name in _examples(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
-            shown += [(one, share) for one in rehearsal.perform(scenario.operations[name], Phase.RUN, [number])]
+            shown += [(one, share) for one in dry_run.perform(scenario.operations[name], Phase.RUN, [number])]
     if "load" in commands:
-        shown += [(rehearsal.perform_once(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
+        shown += [(dry_run.perform_once(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
     yield from _example_lines(shown)
 
 
-def _rehearse_load(
-    rehearsal: Rehearsal, config: LoadConfig, records: range, *, is_for_run: bool
+def _simulate_load(
+    dry_run: DryRun, config: LoadConfig, records: range, *, is_for_run: bool
 ) -> list[tuple[str, list[Rehearsed]]]:
     """Simulate the first records of each load step, and the ``after_load`` hooks. Return ``(label, operations)``
     pairs."""
@@ -83,15 +83,15 @@ def _rehearse_load(
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
         step, numbers = numbered.step, numbered.own_numbers(records)
-        done = rehearsal.perform(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
+        done = dry_run.perform(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
         if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
-            done += rehearsal.perform(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
+            done += dry_run.perform(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
         if lacks_records and done:
             done[-1] = _excuse_failure(done[-1])
         lacks_records |= len(done) < len(numbers)
         parts.append(("the load", done))
     for step in config.scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
-        called = rehearsal.perform_once(step)
+        called = dry_run.perform_once(step)
         parts.append(("after the load", [_excuse_failure(called) if lacks_records else called]))
     return parts
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.shipped_workloads import shipped_models
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.rehearsal import Rehearsal
+from ycsbpy.scenario.rehearsal import DryRun
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -45,9 +45,9 @@ def advise_databases(script: Script | None, config: Config) -> str:
 
 
 def _find_fitting(scenario: Scenario, config: Config) -> tuple[str, str] | None:
-    rehearsal = Rehearsal(scenario, config, seed=0)
-    operations = (rehearsal.perform(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
-    for done in chain(rehearsal.sample_load(), operations):
+    dry_run = DryRun(scenario, config, seed=0)
+    operations = (dry_run.perform(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
+    for done in chain(dry_run.sample_load(), operations):
         for call in done.calls:
             if call.name == "sql":
                 return _SQL

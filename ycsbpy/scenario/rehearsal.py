@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_CALLS", "Call", "Rehearsal", "Rehearsed", "may_need_answers"]
+__all__ = ["ALL_CALLS", "Call", "DryRun", "Rehearsed", "may_need_answers"]
 
 _SECONDS = 2.0
 _MOST_BYTES = 1 << 26
@@ -80,7 +80,7 @@ def may_need_answers(operation: Rehearsed) -> bool:
     return bool(operation.result.outcome and operation.calls) and operation.result.error not in _WHATEVER_THE_ANSWER
 
 
-class Rehearsal:
+class DryRun:
     """Simulates a scenario's steps on an in-memory table, whose data persists between steps."""
 
     def __init__(
@@ -101,7 +101,7 @@ class Rehearsal:
         # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
         may_be_raw = scenario.has_transactions if calls == ALL_CALLS else not has_own_calls
         is_raw = table.is_raw and may_be_raw
-        self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_rehearsal=has_own_calls)
+        self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_dry_run=has_own_calls)
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
     def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:

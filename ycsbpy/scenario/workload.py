@@ -18,7 +18,7 @@ from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.fitting_databases import advise_databases
 from ycsbpy.scenario.known_statements import ONLY_COUNTING_ROWS, find_statements
 from ycsbpy.scenario.model_identity import identity_of
-from ycsbpy.scenario.rehearsal import ALL_CALLS, Rehearsal
+from ycsbpy.scenario.rehearsal import ALL_CALLS, DryRun
 from ycsbpy.scenario.script import Script
 from ycsbpy.scenario.single_statements import single_statements
 from ycsbpy.scenario.steps import Performer, table_names, table_of, with_parameters
@@ -165,8 +165,8 @@ class ScenarioWorkload(StepSource, Workload):
         scenario files."""
         if self.script is None:
             return
-        rehearsal = Rehearsal(self._stand_in, self.config, self.seed, self._calls_of_database, self._check_command)
-        for done in rehearsal.sample_load():
+        dry_run = DryRun(self._stand_in, self.config, self.seed, self._calls_of_database, self._check_command)
+        for done in dry_run.sample_load():
             if done.result.error == "raised_NotSupportedError":
                 raise NotSupportedError(done.result.detail)
 
@@ -229,9 +229,9 @@ class ScenarioWorkload(StepSource, Workload):
     def _sample(self, most: int) -> list[Rehearsed]:
         """Simulate the load for about ``most`` random records, divided proportionally among the steps, with at least
         one each."""
-        rehearsal, sample = Rehearsal(self._stand_in, self.config, self.seed), []
+        dry_run, sample = DryRun(self._stand_in, self.config, self.seed), []
         for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.own_numbers(self.records)
             count = min(len(records), max(1, most * len(records) // max(1, len(self.records))))
-            sample += rehearsal.perform(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
+            sample += dry_run.perform(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample
