@@ -41,8 +41,8 @@ def shipped(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.Monkey
     def shipped_workload(name: str) -> Path | None:
         return folder / name if (folder / name).is_file() else None
 
-    monkeypatch.setattr(config_module, "shipped_workload", shipped_workload)
-    monkeypatch.setattr(config_module, "shipped_workloads", lambda: ["workloada", "workloadb"])
+    monkeypatch.setattr(config_module, "find_builtin_workload", shipped_workload)
+    monkeypatch.setattr(config_module, "builtin_workload_names", lambda: ["workloada", "workloadb"])
     monkeypatch.chdir(tmp_path_factory.mktemp("here"))
     return folder
 

@@ -11,7 +11,7 @@ from phasekit import Numbered
 
 import ycsbpy
 from ycsbpy.config.shard import Shard
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError
@@ -385,7 +385,7 @@ def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch)
 
 def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
     monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
-    (tmp_path / "economy.py").write_text(shipped_models()["economy"].read_text())
+    (tmp_path / "economy.py").write_text(builtin_scenario_paths()["economy"].read_text())
     assert [len(run(file).load_generators) for file in ("economy", tmp_path / "economy.py")] == [2, 2]
 
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import ycsbpy
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.databases.tidb.pre_split import _key_at
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently
@@ -28,7 +28,7 @@ from ycsbpy.tables.which_life import lifecycle_for
 )
 def test_a_copy_is_planned_like_the_original(tmp_path, model, command, properties):
     copy = tmp_path / "mine.py"
-    copy.write_text(shipped_models()[model].read_text().replace(f'"{model}"', '"mine"'))
+    copy.write_text(builtin_scenario_paths()[model].read_text().replace(f'"{model}"', '"mine"'))
 
     def plan(name):
         config = configured([name], properties.split()).for_command(command)

@@ -21,7 +21,7 @@ def unpacked(release, name, folder):
 
 def give_tpcb_new_parameters(monkeypatch, folder):
     """Ship a later ``tpcb``, whose defaults send the same work. Its load has the new parameter ``padding``."""
-    source = shipped_workloads.shipped_models()["tpcb"].read_text()
+    source = shipped_workloads.builtin_scenario_paths()["tpcb"].read_text()
     source, count = re.subn(r"(@tpcb\.load.*?draw: Draw)", r"\1, padding: int", source, count=1, flags=re.DOTALL)
     assert count
     source += """

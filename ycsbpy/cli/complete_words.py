@@ -48,9 +48,9 @@ def databases(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> l
 
 def property_files(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
     """Complete ``-P`` with built-in workloads and file paths."""
-    from ycsbpy.config.shipped_workloads import shipped_workloads
+    from ycsbpy.config.shipped_workloads import builtin_workload_names
 
-    return [*_matching(shipped_workloads(), typed), *_paths(typed)]
+    return [*_matching(builtin_workload_names(), typed), *_paths(typed)]
 
 
 def files(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:

@@ -207,10 +207,10 @@ def _is_scenario(name: str) -> bool:
 
 def _check_database(name: str) -> None:
     """Raise ``UsageError`` if a workload was given instead of a database, as in ``run workloada``."""
-    from ycsbpy.config.shipped_workloads import shipped_workload
+    from ycsbpy.config.shipped_workloads import find_builtin_workload
     from ycsbpy.drivers.registry import driver_names
 
-    if shipped_workload(name) or (os.path.isfile(name) and name not in driver_names()):  # noqa: PTH113
+    if find_builtin_workload(name) or (os.path.isfile(name) and name not in driver_names()):  # noqa: PTH113
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
 
 

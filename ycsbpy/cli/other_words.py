@@ -16,7 +16,7 @@ import click
 
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import PROPERTY_TABLE
-from ycsbpy.config.shipped_workloads import is_script, shipped_workload
+from ycsbpy.config.shipped_workloads import find_builtin_workload, is_script
 from ycsbpy.config.unknown_names import meant_property
 from ycsbpy.drivers.registry import driver_names
 
@@ -195,7 +195,7 @@ def _usages(command: click.Command) -> dict[str, str]:
 
 
 def _is_workload(word: str) -> bool:
-    return is_script(word) or shipped_workload(word.removeprefix("workloads/")) is not None
+    return is_script(word) or find_builtin_workload(word.removeprefix("workloads/")) is not None
 
 
 def _is_database(word: str) -> bool:

@@ -26,10 +26,10 @@ from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
 from ycsbpy.config.shipped_workloads import (
     SYSBENCH_TESTS,
+    builtin_scenario_paths,
+    builtin_workload_names,
+    find_builtin_workload,
     is_script,
-    shipped_models,
-    shipped_workload,
-    shipped_workloads,
 )
 from ycsbpy.config.unknown_names import Misnomer, hint_for, hint_for_argument
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
@@ -48,7 +48,7 @@ _NO_WORKLOADS = {
     ".jsonl": "ycsbpy replay runs a trace",
 }
 """Advice for files that users mistakenly pass to ``-P``, by file extension."""
-_SHIPPED = "shipped "
+_BUILTIN_ORIGIN_PREFIX = "shipped "
 """The prefix that marks a value's origin as a built-in workload."""
 _ARGUMENT = "argument"
 IN_URL = "the URL"
@@ -190,7 +190,7 @@ class Config:
 
     def is_example(self, name: str) -> bool:
         """Return whether the value comes from a built-in workload, whose sizes (1,000 records) are only examples."""
-        return self.rank(name) is Rank.FILE and self.origin(name).startswith(_SHIPPED)
+        return self.rank(name) is Rank.FILE and self.origin(name).startswith(_BUILTIN_ORIGIN_PREFIX)
 
     def _end_of_load(self) -> int:
         """Return the number of records in a full load. ``insertstart`` and ``insertcount`` select a range of them."""
@@ -346,7 +346,7 @@ def _written_by_program_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
 def _written_in_files(files: Sequence[str], warnings: list[str], *, as_go_ycsb: bool = False) -> Iterator[_Written]:
     for path, shown_name in _found_files(files):
         yield from _written_in(path, shown_name, Rank.FILE, warnings)
-        if as_go_ycsb and shown_name.startswith(_SHIPPED):
+        if as_go_ycsb and shown_name.startswith(_BUILTIN_ORIGIN_PREFIX):
             for known, text in go_ycsb.WORKLOAD_VALUES.get(path.name, {}).items():
                 yield _Written(known, text, f"go-ycsb's {path.name}", Rank.FILE)
 
@@ -404,9 +404,9 @@ def _find_file(name: str) -> tuple[Path, str]:
             f"{place}: a URL is not a file; write it in place of the database's name, in Python as database="
         )
     base = path.name if str(path.parent) == "workloads" else name
-    if base == Path(base).name and (shipped := shipped_workload(base)) is not None:
-        return shipped, f"{_SHIPPED}{base}"
-    known = [*shipped_workloads(), *shipped_models()]
+    if base == Path(base).name and (builtin := find_builtin_workload(base)) is not None:
+        return builtin, f"{_BUILTIN_ORIGIN_PREFIX}{base}"
+    known = [*builtin_workload_names(), *builtin_scenario_paths()]
     hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (
         f"; the built-in ones are {', '.join(known)}" if known else ""
     )
@@ -419,7 +419,7 @@ def _find_file(name: str) -> tuple[Path, str]:
 
 def _names_workload(name: str) -> bool:
     """Return whether ``name`` is a built-in workload, a scenario or an existing file."""
-    is_built_in = name.removeprefix("workloads/") in shipped_workloads()
+    is_built_in = name.removeprefix("workloads/") in builtin_workload_names()
     return is_built_in or is_script(name) or os.path.isfile(name)  # noqa: PTH113  it raises nothing
 
 
@@ -606,7 +606,7 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
     for workload, values in go_ycsb.WORKLOAD_VALUES.items():
-        if names := [name for name in values if config.origin(name).startswith(f"{_SHIPPED}{workload}:")]:
+        if names := [name for name in values if config.origin(name).startswith(f"{_BUILTIN_ORIGIN_PREFIX}{workload}:")]:
             ours = " and ".join(f"{name}={config.value(name)}" for name in names)
             theirs = " ".join(f"-p {name}={values[name]}" for name in names)
             config = config.with_warning(f"the built-in {workload} has {ours}; for go-ycsb's {workload}, add {theirs}")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = ["SYSBENCH_TESTS", "is_script", "shipped_models", "shipped_workload", "shipped_workloads"]
+__all__ = ["SYSBENCH_TESTS", "builtin_scenario_paths", "builtin_workload_names", "find_builtin_workload", "is_script"]
 
 _PACKAGE = Path(__file__).resolve().parents[1]
 _FOLDERS = (_PACKAGE / "_workloads", _PACKAGE.parent / "workloads")
@@ -23,25 +23,25 @@ SYSBENCH_TESTS = {
 """Maps sysbench's test names to values of the ``test`` parameter of the built-in ``oltp`` scenario."""
 
 
-def shipped_workload(name: str) -> Path | None:
+def find_builtin_workload(name: str) -> Path | None:
     """Return the path of the built-in workload file ``name``, or None if there is none."""
     return next((folder / name for folder in _FOLDERS if name in _names(folder)), None)
 
 
-def shipped_workloads() -> list[str]:
+def builtin_workload_names() -> list[str]:
     """Return the sorted names of all built-in workload files."""
     return sorted({name for folder in _FOLDERS for name in _names(folder)})
 
 
-def shipped_models() -> dict[str, Path]:
+def builtin_scenario_paths() -> dict[str, Path]:
     """Return the paths of the built-in scenarios, keyed by name without ``.py``."""
     return {path.stem: path for folder in reversed(_FOLDERS) for path in sorted(folder.glob("*.py"))}
 
 
 def is_script(name: str) -> bool:
     """Return whether ``name`` is a Python file or a built-in scenario, rather than a properties file."""
-    is_model = name in SYSBENCH_TESTS or name in shipped_models()
-    return name.lower().endswith(".py") or (is_model and not Path(name).is_file())
+    is_builtin = name in SYSBENCH_TESTS or name in builtin_scenario_paths()
+    return name.lower().endswith(".py") or (is_builtin and not Path(name).is_file())
 
 
 def _names(folder: Path) -> list[str]:

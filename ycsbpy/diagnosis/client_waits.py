@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.summary import ClientLoad
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["is_shipped_model", "load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
+__all__ = ["is_builtin_scenario", "load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
 
 _LONG_OWN_NS = 1_000_000
 
@@ -38,11 +38,11 @@ def load_of(summary: Summary) -> ClientLoad:
     return summary.client_load or ClientLoad(processes, cpu, 0.0)
 
 
-def is_shipped_model(summary: Summary) -> bool:
+def is_builtin_scenario(summary: Summary) -> bool:
     """Return whether all calls came from a built-in scenario, whose code the user should not be advised to change."""
     calls = (call for each in summary.calls.values() for call in (*each.statements.values(), *each.key_calls.values()))
     files = {place.partition(":")[0] for call in calls for place in call.places}
-    return bool(files) and files <= {path.name for path in shipped_models().values()}
+    return bool(files) and files <= {path.name for path in builtin_scenario_paths().values()}
 
 
 def own_share_of_thread(summary: Summary) -> float:

@@ -23,7 +23,7 @@ from ycsbpy.diagnosis.causes import (
     share_text,
     slow_disk,
 )
-from ycsbpy.diagnosis.client_waits import is_shipped_model, load_of, own_share_of_thread
+from ycsbpy.diagnosis.client_waits import is_builtin_scenario, load_of, own_share_of_thread
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_CLIENT, SLOW_NETWORK, Finding
@@ -141,7 +141,7 @@ def client_cpu(run: Figures) -> Finding | None:
         return None
     title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2 and not is_shipped_model(summary):
+    if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2 and not is_builtin_scenario(summary):
         title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
         advice = "Await instead of blocking, compute less, or use more processes"
         advice += "" if summary.load_generators else " (--workers)"

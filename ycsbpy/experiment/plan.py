@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.commands.find_capacity import capacity_search, search_job
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.masking import MASK, masked, remember, trace_of
-from ycsbpy.config.shipped_workloads import shipped_workload
+from ycsbpy.config.shipped_workloads import find_builtin_workload
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
@@ -265,7 +265,7 @@ class Plan:
     ) -> Plan:
         """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
         variables = _variables([*[(WORKLOAD, _SUITE)] * suite, *vary], options)
-        if WORKLOAD in variables and (own := [file for file in files if shipped_workload(str(file))]):
+        if WORKLOAD in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
         databases = [split_database(_text(value))[0] for value in variables.get(_DATABASE, ())]

@@ -11,7 +11,7 @@ from ycsbpy.config import Rank
 from ycsbpy.config.config import BY_SCHEME
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.own_reads import reading_the_leader
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
@@ -91,7 +91,7 @@ def _verify_command(job: Job, document: Document) -> str:
     keeps_data = job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).keeps_data
     if not keeps_data or document.cluster.get("kind") == "embedded":
         return ""
-    models = {str(path): name for name, path in shipped_models().items()}
+    models = {str(path): name for name, path in builtin_scenario_paths().items()}
     words = ["ycsbpy", "verify", "data", job.database]
     of_user = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
     for file in config.files:

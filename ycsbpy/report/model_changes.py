@@ -22,10 +22,10 @@ def parameters_of_test(document: Document) -> tuple[str, ...]:
     Other parameters of a custom scenario may choose between designs, which are worth ranking.
     """
     names = set(document.environment.get("load_parameters", ()))
-    model = document.everything.get("workload", "").removeprefix("scenario ")
-    if model in IDENTITIES:
-        names.update(scenario_in(Script.read(model)).parameters)
-        names -= dict(IDENTITIES[model].earlier_values).keys()  # these only affect how the same rows are loaded
+    scenario = document.everything.get("workload", "").removeprefix("scenario ")
+    if scenario in IDENTITIES:
+        names.update(scenario_in(Script.read(scenario)).parameters)
+        names -= dict(IDENTITIES[scenario].earlier_values).keys()  # these only affect how the same rows are loaded
     return tuple(sorted(names))
 
 
@@ -33,8 +33,8 @@ def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """Return a warning for each built-in scenario whose statements differ between the runs with these settings."""
     checksums = {each.get(CHECKSUM) for each in settings}
     return [
-        f"{model} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
-        for model, identity in IDENTITIES.items()
+        f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
+        for scenario, identity in IDENTITIES.items()
         if identity.checksum_in_0_6 and {identity.checksum, identity.checksum_in_0_6} <= checksums
     ]
 
@@ -42,9 +42,9 @@ def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
 def changed_loads(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
     """Return a warning for each built-in scenario whose load settings differ, apart from the ``varied`` ones."""
     warnings = []
-    for model, identity in IDENTITIES.items():
+    for scenario, identity in IDENTITIES.items():
         of_load = {*identity.table_parameters, *dict(identity.earlier_values)} - {*varied}
         found = differing([each for each in settings if each.get(CHECKSUM) == identity.checksum])
         if names := ", ".join(name for name in found if name in of_load):
-            warnings.append(f"the tables of {model} were loaded with different {names}")
+            warnings.append(f"the tables of {scenario} were loaded with different {names}")
     return warnings

@@ -210,7 +210,7 @@ class SweepResult:
 
     def _unfair_differences(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
-        for text in self._model_changes():
+        for text in self._scenario_change_warnings():
             yield make_problem(Kind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(without_effect(self.rows).values()):
             yield make_problem(Kind.SAME_WORK, f"{reason}, so the differences between its values are noise")
@@ -246,7 +246,7 @@ class SweepResult:
             if paths := different_paths((row.name, facts_of(point).path) for row in rivals for point in row.points):
                 yield make_problem(Kind.DIFFERENT_PATHS, paths)
 
-    def _model_changes(self) -> list[str]:
+    def _scenario_change_warnings(self) -> list[str]:
         settings = [point.settings for point in self.points]
         return changed_statements(settings) + changed_loads(settings, varied=self.variants[0].values)
 
@@ -281,12 +281,12 @@ class SweepResult:
                 }
             records.append(record | _figures(row))
         changes = [] if runs else [each for each in self._changes if each.figure != "tpmc"]
-        reasons, model_changes = without_effect(self.variants), self._model_changes()
+        reasons, scenario_changes = without_effect(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for place, row in enumerate(rows):
             added = _figure_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
-            if reasons or model_changes:
-                added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *model_changes]))
+            if reasons or scenario_changes:
+                added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *scenario_changes]))
             records[place] = empty | records[place] | {name: added[name] for name in added if name not in empty}
         return records
 

@@ -22,7 +22,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import ClientLoad
@@ -242,12 +242,12 @@ def _users_line(frame: FrameType | None) -> str:
         return ""
     last = next(one for one in frames if one.f_globals is frames[-1].f_globals)
     file = last.f_code.co_filename
-    return "" if _is_shipped(file) else f"{Path(file).name}:{last.f_lineno}"
+    return "" if _is_builtin_scenario(file) else f"{Path(file).name}:{last.f_lineno}"
 
 
 @cache
-def _is_shipped(file: str) -> bool:
-    return Path(file).resolve() in shipped_models().values()
+def _is_builtin_scenario(file: str) -> bool:
+    return Path(file).resolve() in builtin_scenario_paths().values()
 
 
 def _module(frame: FrameType) -> str:

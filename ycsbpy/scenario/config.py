@@ -16,7 +16,7 @@ from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits
 from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
 from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
-from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, identity_of, model_with_checksum
+from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, find_builtin_by_checksum, identity_of
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, scenario_in
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.steps import call_plain, with_parameters
@@ -191,11 +191,11 @@ def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
     If a built-in scenario still does the same work, the settings get its current checksum. Parameters and weights that
     were added since get the values that match the earlier run.
     """
-    if (model := model_with_checksum(settings.get(CHECKSUM, ""))) is None:
+    if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM, ""))) is None:
         return dict(settings)
-    checksum = IDENTITIES[model].checksum
-    defaults = {entry.name: entry.default or "" for entry in _properties(scenario_in(Script.read(model)), checksum)}
-    return {**defaults, **dict(IDENTITIES[model].earlier_values), **settings, CHECKSUM: checksum}
+    checksum = IDENTITIES[builtin].checksum
+    defaults = {entry.name: entry.default or "" for entry in _properties(scenario_in(Script.read(builtin)), checksum)}
+    return {**defaults, **dict(IDENTITIES[builtin].earlier_values), **settings, CHECKSUM: checksum}
 
 
 def _checksum_of(source: Script | Scenario) -> str | None:

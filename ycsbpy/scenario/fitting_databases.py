@@ -8,7 +8,7 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.rehearsal import DryRun
 
@@ -38,8 +38,8 @@ def advise_databases(script: Script | None, config: Config) -> str:
     if fitting is None:
         return _ANY
     databases, url = fitting
-    models = {path: name for name, path in shipped_models().items()}
-    file = models.get(Path(script.path)) or shlex.quote(script.path.removeprefix(f"{Path.cwd()}/"))
+    builtin_names = {path: name for name, path in builtin_scenario_paths().items()}
+    file = builtin_names.get(Path(script.path)) or shlex.quote(script.path.removeprefix(f"{Path.cwd()}/"))
     command = "load" if scenario.load_steps else "run"
     return f"it needs {databases}, as in: ycsbpy {command} {url} -P {file}"
 

@@ -11,13 +11,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.script import Script
 
-__all__ = ["CHECKSUM", "IDENTITIES", "Identity", "identity_of", "model_with_checksum"]
+__all__ = ["CHECKSUM", "IDENTITIES", "Identity", "find_builtin_by_checksum", "identity_of"]
 
 CHECKSUM = "scenario.checksum"
 """The name of the property that identifies the scenario in a stored result."""
@@ -70,12 +70,12 @@ def identity_of(source: Script | Scenario) -> Identity | None:
     """Return a built-in scenario's checksum record, or ``None`` for any other scenario, including a copy of a built-in
     file."""
     path = Path(getattr(source, "path", ""))
-    if path.stem in IDENTITIES and shipped_models().get(path.stem) == path:
+    if path.stem in IDENTITIES and builtin_scenario_paths().get(path.stem) == path:
         return IDENTITIES[path.stem]
     return None
 
 
-def model_with_checksum(checksum: str) -> str | None:
+def find_builtin_by_checksum(checksum: str) -> str | None:
     """Return the name of the built-in scenario that matches a stored result's checksum, if any."""
     names = (name for name, each in IDENTITIES.items() if checksum in (each.checksum, each.checksum_in_0_4))
     return next(names, None) if checksum else None

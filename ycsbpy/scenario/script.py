@@ -13,7 +13,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import safe_data
-from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, shipped_models
+from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, builtin_scenario_paths
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.garbage import before_foreign_code
@@ -41,13 +41,13 @@ class Script:
     def read(cls, name: str) -> Script:
         """Read a scenario file or a built-in scenario, and execute it unless an identical version is cached. Raises
         ``UsageError``."""
-        models = shipped_models()
+        builtin_paths = builtin_scenario_paths()
         try:
-            path = models.get("oltp" if name in SYSBENCH_TESTS else name) or Path(name).expanduser().absolute()
+            path = builtin_paths.get("oltp" if name in SYSBENCH_TESTS else name) or Path(name).expanduser().absolute()
             with path.open("rb") as file:
                 source = file.read(_MOST_BYTES + 1)
         except (OSError, RuntimeError, ValueError) as error:
-            hint = f"; for the built-in scenario, write {Path(name).stem}" if Path(name).stem in models else ""
+            hint = f"; for the built-in scenario, write {Path(name).stem}" if Path(name).stem in builtin_paths else ""
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
         if len(source) > _MOST_BYTES:
             raise UsageError(f"{printable(name)}: a scenario can have at most {_MOST_BYTES >> 20} MiB")

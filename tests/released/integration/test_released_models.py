@@ -9,7 +9,7 @@ from releases import give_tpcb_new_parameters, unpacked
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.experiment.plan import checksum
 
 pytest.importorskip("asyncpg")
@@ -65,7 +65,7 @@ def test_a_parameter_that_an_old_report_lacks_had_its_default(tmp_path):
 
 
 def test_a_changed_copy_of_a_model_is_another_scenario(tmp_path):
-    (tmp_path / "economy.py").write_text(shipped_models()["economy"].read_text() + "# changed\n")
+    (tmp_path / "economy.py").write_text(builtin_scenario_paths()["economy"].read_text() + "# changed\n")
     for name, model in (("old", "economy"), ("new", tmp_path / "economy.py")):
         line = f"run memory -P {model} -p recordcount=9 -p operationcount=9 --json {tmp_path}/{name}.json"
         assert CliRunner().invoke(app, line.split()).exit_code == 0

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.scenario.config import configured
 
 
@@ -62,7 +62,7 @@ def test_the_calls(cluster, monkeypatch, driver, mode):
     )
 
 
-MODELS_ON_KEYS = [model for model in shipped_models() if not configured([model]).make_workload(0).tables]
+MODELS_ON_KEYS = [model for model in builtin_scenario_paths() if not configured([model]).make_workload(0).tables]
 DAMAGE = {
     "economy": (b"account0000000001", b"99999", "instead of 40,000"),
     "filesystem": (b"A" + bytes(8) + b"Dorphan", b"Amissing!", "does not exist"),
@@ -176,7 +176,9 @@ def test_light_code_is_no_problem_for_a_database_in_the_same_thread():
 @pytest.mark.release
 def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
     file = tmp_path / "gone.py"
-    file.write_text(shipped_models()["economy"].read_text() + "import pathlib\npathlib.Path(__file__).unlink(True)\n")
+    file.write_text(
+        builtin_scenario_paths()["economy"].read_text() + "import pathlib\npathlib.Path(__file__).unlink(True)\n"
+    )
     where = {"tikv.pd": cluster.pd_address, "table": "sent_economy"}
     ycsbpy.load("economy", recordcount=20, properties=where)
     summary = ycsbpy.run(file, workers=2, operationcount=60, threadcount=2, properties=where)

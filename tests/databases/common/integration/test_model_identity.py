@@ -16,7 +16,7 @@ from servers import PostgreSQL, Redis
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.scenario.model_identity import IDENTITIES
 from ycsbpy.scenario.script import Script
 
@@ -112,7 +112,7 @@ def assert_work_is_as_declared(server, model):
 
 
 def test_each_model_has_an_identity_and_a_test():
-    assert shipped_models().keys() == IDENTITIES.keys() == {name.split()[0] for name in WORK}
+    assert builtin_scenario_paths().keys() == IDENTITIES.keys() == {name.split()[0] for name in WORK}
 
 
 @pytest.mark.parametrize("model", ["economy", "filesystem", "indexed", "sessions"])
@@ -133,7 +133,7 @@ def test_the_work_of_the_model_for_redis(server):
 
 @pytest.mark.parametrize(("addition", "is_same"), [("# a comment", True), (OTHER_LOAD, False)], ids=["file", "work"])
 def test_the_digest_changes_with_the_work_and_not_with_the_file(tmp_path, addition, is_same):
-    (tmp_path / "changed.py").write_text(shipped_models()["economy"].read_text() + addition)
+    (tmp_path / "changed.py").write_text(builtin_scenario_paths()["economy"].read_text() + addition)
     [recorded] = WORK[f"economy {IDENTITIES['economy'].checksum}"]["runs"]
     digest = digest_of_work(MEMORY, str(tmp_path / "changed.py"), recorded["properties"])
     assert (digest == recorded["digest"]) is is_same

@@ -7,7 +7,7 @@ from serverkit import invoke, said
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.errors import RunError, UsageError
 
 pytestmark = on(MariaDB, PostgreSQL)
@@ -24,7 +24,7 @@ def app(server):
 
 def test_a_copy_with_other_tables_needs_dropdata(app, tmp_path):
     copy = tmp_path / "copy.py"
-    copy.write_text(shipped_models()["oltp"].read_text().replace("oltp_rows", "my_rows"))
+    copy.write_text(builtin_scenario_paths()["oltp"].read_text().replace("oltp_rows", "my_rows"))
     load(app, "oltp", recordcount=3)
     for flags in ("", "--ignore-manifest", "-p insertcount=2"):
         assert "dropdata" in invoke(app, f"load -P {copy} {flags}", 2, recordcount=3).output

@@ -7,7 +7,7 @@ from serverkit import invoke, said
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 
 pytestmark = [on(MariaDB, PostgreSQL), pytest.mark.long]
 SIZES = {
@@ -88,7 +88,7 @@ def test_restored_tables_are_used_with_their_size(app):
 
 @pytest.mark.in_ci_with(server=[MariaDB])
 def test_a_renamed_copy_of_tpcc_reports_tpmc(app, tmp_path):
-    (tmp_path / "mine.py").write_text(shipped_models()["tpcc"].read_text().replace("tpcc", "mine"))
+    (tmp_path / "mine.py").write_text(builtin_scenario_paths()["tpcc"].read_text().replace("tpcc", "mine"))
     load(app, "mine.py", **SIZES["tpcc"])
     summary = run(app, "mine.py", operationcount=10, seed=1)
     assert summary.tpmc == pytest.approx(60 * summary.by_kind["new_order"].ok / summary.seconds)

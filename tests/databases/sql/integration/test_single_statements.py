@@ -10,7 +10,7 @@ from servers import MariaDB, PostgreSQL
 from shared_servers import on
 from slow_proxy import Proxy
 
-from ycsbpy.config.shipped_workloads import shipped_models
+from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.scenario.single_statements import OPERATIONS
 
 ENGINES = ("native", "python")
@@ -134,7 +134,7 @@ def test_the_counts_of_threads_add_up_to_what_the_server_did(server):
 def test_all_other_work_needs_coroutines(server, tmp_path):
     load_with_holes(server, "oltp")
     copy = tmp_path / "oltp.py"
-    copy.write_text(shipped_models()["oltp"].read_text())
+    copy.write_text(builtin_scenario_paths()["oltp"].read_text())
     assert run(server, "oltp_update_index", index_updates=2).engine == "python"
     assert run(server, "oltp_update_index", **{"weight.point_select": 1}).engine == "python"
     assert run(server, copy, test="point_select").engine == "python"
