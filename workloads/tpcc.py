@@ -230,11 +230,11 @@ async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, distric
     if not draw.chance(0.6):
         return skewed(draw, 1023, 259, customers)
     name = LAST_NAMES[skewed(draw, 255, 223, min(customers, len(LAST_NAMES))) - 1]
-    namesakes = await db.sql(
+    matches = await db.sql(
         f"SELECT c_id FROM {prefix}customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first",
         *(warehouse, district, name),
     )
-    return int(namesakes[(len(namesakes) - 1) // 2][0])
+    return int(matches[(len(matches) - 1) // 2][0])
 
 
 async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[Line]) -> list[str]:

@@ -38,7 +38,7 @@ _FEWEST_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
 _SCRAPED_S = 2.0
 """The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
 _IDLE = 0.7
-_NAMESAKES = "what the clients waited for (sessions of others have the same name)"
+_NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
 
 
 def diagnose(
@@ -81,7 +81,7 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     run = replace(undivided, breakdowns=parts, focus=() if TOTAL in late else _focus(missed))
     is_short = _is_short(run, few_slow_calls_are_enough=True)
     causes = [] if is_short or counters.restarted else server_causes(replace(server, run=run))
-    further = (_NAMESAKES * server.has_namesakes, _unreachable(run.stores) or _missing(run))
+    further = (_NAME_COLLISION_MESSAGE * server.has_session_name_collision, _unreachable(run.stores) or _missing(run))
     gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
     return replace(
         recorded,

@@ -120,12 +120,12 @@ class ServerFigures:
     def waits(self) -> Waits:
         """The sampled session waits. Empty if they include sessions of other shards or programs."""
         waits, run = self.counters.waits, self.run
-        if waits is None or not run.is_whole or self.has_namesakes:
+        if waits is None or not run.is_whole or self.has_session_name_collision:
             return Waits()
         return waits
 
     @property
-    def has_namesakes(self) -> bool:
+    def has_session_name_collision(self) -> bool:
         """Whether other programs use the same session name: the sampled sessions were far busier than the clients."""
         waits, run = self.counters.waits, self.run
         if (

@@ -23,7 +23,7 @@ from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
-from ycsbpy.workload.namesakes import settings_of, without_namesakes
+from ycsbpy.workload.namesakes import hide_name_collisions, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
@@ -138,7 +138,7 @@ class Job:
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_own = workload is not None
-        workload = make_workload(config, seed) if workload is None else without_namesakes(workload)
+        workload = make_workload(config, seed) if workload is None else hide_name_collisions(workload)
         names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
         if not names:
             lacks = "operation to run; in a scenario, write @NAME.operation above a function, with a weight above 0"

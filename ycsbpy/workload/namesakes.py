@@ -22,7 +22,7 @@ from ycsbpy.workload.key_order import KeyOrder
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["settings_of", "without_namesakes"]
+__all__ = ["hide_name_collisions", "settings_of"]
 
 _FIRST = {"table", "warnings", "batches", "checks", "draw", "draw_as", "completed", "check", "for_thread"}
 """The members that ``Workload`` had in the first release."""
@@ -45,7 +45,7 @@ _COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 
 
-def without_namesakes(workload: Workload) -> Workload:
+def hide_name_collisions(workload: Workload) -> Workload:
     """Return the workload, wrapped in a proxy if any of its attributes accidentally share a name with a ``Workload``
     member."""
     if _is_ours(type(workload)):
@@ -86,6 +86,6 @@ def _is_ours(defined: object) -> bool:
 def _passed_on(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
-        return without_namesakes(keep_given_table(workload, method(*arguments)))
+        return hide_name_collisions(keep_given_table(workload, method(*arguments)))
 
     return property(lambda _: copying if name in _COPIES else getattr(workload, name))

@@ -16,7 +16,7 @@ from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import before_foreign_code
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.given_table import workload_of_class
-from ycsbpy.workload.namesakes import without_namesakes
+from ycsbpy.workload.namesakes import hide_name_collisions
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -92,7 +92,7 @@ def make_workload(config: Config, seed: int) -> Workload:
         from ycsbpy.workload.closed_economy import ClosedEconomy
 
         return ClosedEconomy.from_config(config, seed)
-    return without_namesakes(workload_of_class(_load(name, config.origin("workload")), config, seed))
+    return hide_name_collisions(workload_of_class(_load(name, config.origin("workload")), config, seed))
 
 
 @contextmanager
