@@ -28,7 +28,7 @@ from ycsbpy.config import make_config
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.diagnosis.phases import run_diagnosed
 from ycsbpy.diagnosis.scraper import Scraper, pause_s
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.store_facts import StorePoint
 from ycsbpy.minicluster import NullCluster
@@ -66,7 +66,7 @@ def _runs(address: str, title: str, properties: dict[str, Any], figures: dict[st
     config = make_config({"recordcount": 1000, "operationcount": 0, "maxexecutiontime": SECONDS, **properties})
     job = Job.of("run", "tikv", config.with_value("diagnosis", "false", "bench"))
     jobs = job, replace(job, phase_runner=partial(run_diagnosed, run_here, [address], None))
-    pairs = [[perform(each).phases[-1] for each in jobs] for _ in range(ROUNDS)]
+    pairs = [[run_job(each).phases[-1] for each in jobs] for _ in range(ROUNDS)]
     for name, figure in figures.items():
         ratios = sorted(figure(on) / figure(off) for off, on in pairs)
         print(f"{title}, {name} with/without: {statistics.median(ratios):.3f} ({ratios[0]:.3f} to {ratios[-1]:.3f})")

@@ -36,7 +36,7 @@ from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, own_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.workers import on_workers
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.event_loop import run_blocking
@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.baseline import Baseline
-    from ycsbpy.jobs.job import Job, Perform
+    from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
 
@@ -215,7 +215,7 @@ def capacity(
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    search = capacity_search(minutes, call.how(), max_rate)
+    search = capacity_search(minutes, call.executor(), max_rate)
     with call.on_given_table():
         job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.own_workload)
         return call.do(job, earlier, junit, search)
@@ -371,20 +371,24 @@ class _Call:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
         return resumed_job(self.name, self.config(), driver=self.driver)
 
-    def how(self) -> Perform:
+    def executor(self) -> JobExecutor:
         return on_workers(None if self.workers is None else str(self.workers))
 
     def do(
-        self, job: Job, baseline: Baseline | None = None, junit: str | Path | None = None, how: Perform | None = None
+        self,
+        job: Job,
+        baseline: Baseline | None = None,
+        junit: str | Path | None = None,
+        executor: JobExecutor | None = None,
     ) -> Document:
         job = self._with_reports(job, baseline, junit)
-        return _concluded(job, _perform(job, how or self.how()))
+        return _concluded(job, _run_and_wait(job, executor or self.executor()))
 
     async def do_async(
         self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
     ) -> Document:
         job = self._with_reports(job, baseline, junit)
-        return _concluded(job, await self.how()(job, stop=stop))
+        return _concluded(job, await self.executor()(job, stop=stop))
 
     def _with_reports(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
         file = "" if self.save is None else str(self.save)
@@ -392,16 +396,16 @@ class _Call:
         return with_reports(job, json_file, html_file, baseline, str(junit or ""))
 
 
-def _perform(job: Job, how: Perform) -> Document:
+def _run_and_wait(job: Job, executor: JobExecutor) -> Document:
     """Run a job and block until it ends. Ctrl-C stops the job, and the results so far are returned.
 
     If an event loop is already running, as in a notebook, the job runs on another thread.
     """
     if not _has_event_loop():
-        return perform(job, how=how)
+        return run_job(job, executor=executor)
     _check_loop(job.driver, f"write await ycsbpy.{job.command}_async(...)")
     stop = StopSignal()
-    return run_blocking(how(job, stop=stop), stop.request)
+    return run_blocking(executor(job, stop=stop), stop.request)
 
 
 def _check_loop(driver: DriverBase | None, advice: str) -> None:

@@ -53,7 +53,7 @@ cdef class StepCall:
         self._client = client
         self._done = done
 
-    def perform(self, Operation operation not None):
+    def execute(self, Operation operation not None):
         cdef _Performance performance = _Performance.__new__(_Performance)
         performance.step = self
         performance.number = operation.number

@@ -19,7 +19,7 @@ import ycsbpy
 from ycsbpy.cli.signals import saving_first, stopped_by_sigterm
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryTables
-from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.processes.child import python_environment
 from ycsbpy.report.document import write_whole
@@ -72,10 +72,10 @@ def test_a_signal_before_the_event_loop_runs_stops_the_job() -> None:
 
     def signalled(job: Job, **options: Any) -> Coroutine[Any, Any, Document]:
         signal.raise_signal(signal.SIGTERM)
-        return perform_async(job, **options)
+        return run_job_async(job, **options)
 
     with stopped_by_sigterm():
-        document = perform(Job.of("load", "memory", make_config({"recordcount": 10})), how=signalled)
+        document = run_job(Job.of("load", "memory", make_config({"recordcount": 10})), executor=signalled)
     assert document.headlines[0].title == "Interrupted"
 
 
@@ -88,7 +88,7 @@ def test_a_closed_terminal_interrupts_no_operation(monkeypatch: pytest.MonkeyPat
             return await super().insert(table, key, values)
 
     monkeypatch.setattr("ycsbpy.jobs.database.Database._new_driver", lambda *_: Closing())
-    document = perform(Job.of("load", "memory", make_config({"recordcount": 10})))
+    document = run_job(Job.of("load", "memory", make_config({"recordcount": 10})))
     assert document.phases[0].accounting.ok == 1
     assert [problem.title for problem in document.headlines] == ["Interrupted"]
 
@@ -106,7 +106,7 @@ def test_the_third_ctrl_c_is_the_last_resort_whatever_waits(monkeypatch: pytest.
             signal.raise_signal(signal.SIGINT)
 
     monkeypatch.setattr("ycsbpy.jobs.database.Database._new_driver", lambda *_: Hanging(MemoryTables()))
-    perform(Job.of("load", "memory", make_config({"recordcount": 10})), say=say, stop=StopSignal(last_resort=ended.set))
+    run_job(Job.of("load", "memory", make_config({"recordcount": 10})), say=say, stop=StopSignal(last_resort=ended.set))
 
 
 def test_the_last_resort_shows_the_cursor_again() -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.cluster.backends import local_processes
 from ycsbpy.cluster.backends.base import BackendContext
-from ycsbpy.cluster.backends.local_processes import Launch, ProcessBackend, how_it_ended, local_environment
+from ycsbpy.cluster.backends.local_processes import Launch, ProcessBackend, describe_exit_status, local_environment
 from ycsbpy.cluster.marker import read_marker, write_marker
 from ycsbpy.cluster.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
@@ -252,7 +252,7 @@ def test_what_ends_is_reported_once(made: tuple[Backend, FakeSupervisor, list[st
 
 
 def test_words_and_environments(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert (how_it_ended(-9), how_it_ended(3)) == ("signal 9", "exit status 3")
+    assert (describe_exit_status(-9), describe_exit_status(3)) == ("signal 9", "exit status 3")
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:1")
     monkeypatch.setenv("http_proxy", "http://proxy:1")
     assert not {"HTTPS_PROXY", "http_proxy"} & set(local_environment())

@@ -222,7 +222,7 @@ def test_without_a_result_no_rate_is_shown() -> None:
     async def interrupted(job: Job, **_: object) -> Document:
         return job.document([summary])
 
-    document = asyncio.run(capacity_search(how=interrupted)(job))
+    document = asyncio.run(capacity_search(executor=interrupted)(job))
     assert (document.capacity, document.phases) == (None, ())
     assert [str(problem) for problem in document.headlines] == ["Interrupted: no rate was tested to its end"]
     assert document.exit_code == 130

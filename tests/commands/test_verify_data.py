@@ -52,7 +52,7 @@ def test_it_reads_every_record_also_with_the_properties_of_a_shorter_run(
         jobs.append(job)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(ycsbpy.jobs.bench, "perform", performed)
+    monkeypatch.setattr(ycsbpy.jobs.bench, "run_job", performed)
     properties = [word for text in limit for word in ("-p", text)]
     CliRunner().invoke(app, ["verify", "data", "memory", "-P", "workloada", *properties])
     (job,) = jobs

@@ -20,7 +20,7 @@ from ycsbpy.fleet.crew import WorkerPool
 from ycsbpy.fleet.member import Link
 from ycsbpy.fleet.messages import Result, unpack
 from ycsbpy.fleet.workers import on_workers
-from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import prepared_table
@@ -103,7 +103,7 @@ def scenario(*lookups, **properties):
     ],
 )
 def test_each_worker_has_a_client_and_an_operation(properties, processes, clients, warns):
-    document = perform(job_of(**properties), how=on_workers("3"))
+    document = run_job(job_of(**properties), executor=on_workers("3"))
     phase = document.phases[-1]
     assert (len(phase.load_generators) or 1, phase.clients) == (processes, clients)
     assert sum(window.get().count for window in phase.windows) == phase.accounting.ok
@@ -171,7 +171,7 @@ def test_a_stop_before_the_start_is_an_interruption(line):
     stop = StopSignal()
     if line == "never":
         stop.request()
-    document = perform(job_of(), say=lambda text: line in text and stop.request(), stop=stop, how=on_workers("2"))
+    document = run_job(job_of(), say=lambda text: line in text and stop.request(), stop=stop, executor=on_workers("2"))
     assert document.exit_code == 130
 
 
@@ -193,7 +193,7 @@ def steps(*clients, results):
 def test_workers_stay_for_all_steps_of_a_search(links):
     results = []
     job = replace(job_of(scenario(look_up)), search=steps(2, 9, 5, results=results))
-    document = perform(job, how=on_workers("2"))
+    document = run_job(job, executor=on_workers("2"))
     assert [(step.clients, step.accounting.ok) for step in results] == [(2, 40), (9, 41), (5, 42)]
     assert (seen["before_run"], len(links), document.exit_code, document.driver["name"]) == (2, 2, 0, "memory")
 
@@ -206,7 +206,7 @@ def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
 
     monkeypatch.setattr(worker, "run_here", run_here)
     results = []
-    perform(replace(job_of(), search=steps(9, 4, results=results)), how=on_workers("2"))
+    run_job(replace(job_of(), search=steps(9, 4, results=results)), executor=on_workers("2"))
     assert (str(results[0]), results[1].accounting.ok) == ("too many clients", 41)
 
 
@@ -216,7 +216,7 @@ def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
         links[1].lost("it has ended")
         return await run(order)
 
-    document = perform(replace(job_of(), search=search), how=on_workers("2"))
+    document = run_job(replace(job_of(), search=search), executor=on_workers("2"))
     ended = document.phases[-1].accounting
     assert (document.headlines[0].kind, ended.ok, ended.not_started) == (Kind.WORKER_LOST, 30, 30)
 
@@ -248,9 +248,9 @@ def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
 def test_the_steps_of_a_search_insert_different_records(monkeypatch):
     driver, results = MemoryDriver(MemoryTables()), []
     ycsbpy.load("workloadd", driver=driver, recordcount=20)
-    monkeypatch.setattr(worker, "perform_async", lambda job, **more: perform_async(replace(job, driver=driver), **more))
+    monkeypatch.setattr(worker, "run_job_async", lambda job, **more: run_job_async(replace(job, driver=driver), **more))
     job = job_of("workloadd", insertproportion=0.5)
-    perform(replace(job, search=steps(3, 3, 3, results=results)), how=on_workers("3"))
+    run_job(replace(job, search=steps(3, 3, 3, results=results)), executor=on_workers("3"))
     assert len(driver.tables._table("usertable").rows) == 20 + sum(step.by_kind["INSERT"].ok for step in results)
 
 
@@ -265,8 +265,8 @@ async def note_client(db, draw, threadcount):
 def test_each_client_has_a_number_below_threadcount(where):
     shop = ycsbpy.Scenario("shop")
     shop.operation(note_client)
-    perform(job_of(shop, threadcount=7), how=on_workers(where))
-    perform(replace(job_of(shop), search=steps(4, 11, results=[])), how=on_workers(where))
+    run_job(job_of(shop, threadcount=7), executor=on_workers(where))
+    run_job(replace(job_of(shop), search=steps(4, 11, results=[])), executor=on_workers(where))
     assert set(seen) == {(clients, number, number) for clients in (7, 4, 11) for number in range(clients)}
 
 

@@ -20,7 +20,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import Accounting, Series, Summary
@@ -40,7 +40,7 @@ def documents(count: int = 3, **changes: Any) -> dict[str, Document]:
     made = {}
     for index in range(count):
         config = make_config({**VALUES, "target": 100_000, **changes, "shard": f"{index}/{count}"})
-        document = perform(Job.of("run", "memory", config, driver=driver))
+        document = run_job(Job.of("run", "memory", config, driver=driver))
         made[f"{index}.json"] = from_json(json.loads(json.dumps(to_json(document))))
     return made
 

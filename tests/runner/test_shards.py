@@ -15,7 +15,7 @@ from ycsbpy.config import RunSettings, make_config
 from ycsbpy.config.shard import Shard, start_time_ns
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.bench import perform, perform_async
+from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
 from ycsbpy.runner.common_start import PAUSE_NS, CommonStart
@@ -136,7 +136,7 @@ def perform_shards(command: Any, driver: MemoryDriver, count: int, **properties:
         for index in range(count):
             config = make_config({**VALUES, **properties, "shard": f"{index}/{count}"})
             job = Job.of(command, "memory", config, driver=driver)
-            jobs.append(perform_async(job, start=CommonStart(together.ready)))
+            jobs.append(run_job_async(job, start=CommonStart(together.ready)))
         return [document.phases[-1] for document in await asyncio.gather(*jobs)]
 
     return asyncio.run(perform_all())
@@ -166,10 +166,10 @@ def _job(**properties: Any) -> Job:
 def test_shards_that_insert_need_a_common_start() -> None:
     """Otherwise one of them could insert while another one looks for the first free number."""
     with pytest.raises(UsageError, match="need --start-at TIME"):
-        asyncio.run(perform_async(_job()))
+        asyncio.run(run_job_async(_job()))
     with pytest.raises(ClusterError, match="too late for --start-at"):
-        asyncio.run(perform_async(_job(startat="1000")))
-    assert asyncio.run(perform_async(_job(insertfrom="recordcount"))).phases[-1].accounting.planned == 5
+        asyncio.run(run_job_async(_job(startat="1000")))
+    assert asyncio.run(run_job_async(_job(insertfrom="recordcount"))).phases[-1].accounting.planned == 5
 
 
 def test_a_user_who_waits_for_the_start_is_told_so() -> None:
@@ -179,11 +179,11 @@ def test_a_user_who_waits_for_the_start_is_told_so() -> None:
         lines.append(line)
         stop.request()
 
-    perform(_job(startat=str(int(time.time()) + 7200)), say=say, stop=stop)
+    run_job(_job(startat=str(int(time.time()) + 7200)), say=say, stop=stop)
     assert re.fullmatch(r"begins at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d \S+, in [12] h \d\d min", lines[0])
 
 
 def test_shards_do_not_start_a_cluster_each() -> None:
     job = replace(_job(insertfrom="recordcount"), database="tikv", driver=None)
     with pytest.raises(ClusterError, match="name yours with --pd"):
-        asyncio.run(perform_async(job))
+        asyncio.run(run_job_async(job))

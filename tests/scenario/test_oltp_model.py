@@ -60,7 +60,7 @@ def test_the_order_of_the_load(parallel_tables, rows):
     )
     rehearsal = DryRun(config.scenario, config, seed=1)
     for number, (suffix, row) in zip([0, 999, 1000, *range(1999, 2004)], rows, strict=True):
-        [done] = rehearsal.perform(config.scenario.load_step, Phase.LOAD, [number])
+        [done] = rehearsal.simulate(config.scenario.load_step, Phase.LOAD, [number])
         statement, values = done.calls[0].arguments
         assert (statement.split()[2], values[0]) == (f"oltp_rows{suffix}", row)
 

@@ -15,9 +15,9 @@ FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:
 def test_a_model_has_all_its_keys_and_no_others(model):
     config = configured([model])
     owns, rehearsal, scenario = key_pattern(config), DryRun(config.scenario, config, 7), config.scenario
-    done = rehearsal.perform(scenario.load_step, Phase.LOAD, range(500, 700))
+    done = rehearsal.simulate(scenario.load_step, Phase.LOAD, range(500, 700))
     for step in scenario.operations.values():
-        done += rehearsal.perform(step, Phase.RUN, range(30))
+        done += rehearsal.simulate(step, Phase.RUN, range(30))
     keys = {key for operation in done for key in operation.written}
     assert keys
     assert all(map(owns, keys))

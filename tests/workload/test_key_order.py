@@ -12,7 +12,7 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.workload.key_order import KeyOrder
 
@@ -75,7 +75,7 @@ def test_a_replay_with_many_clients_finds_what_it_has_written(tmp_path, driver, 
     (tmp_path / "trace").write_text("\n".join(lines))
     config = make_config({"threadcount": 16, "target": target})
     with replay_job(tmp_path / "trace", "memory", config, driver=driver()) as job:
-        document = perform(job)
+        document = run_job(job)
     assert document.phases[0].accounting.ok == 200
     if driver is SlowInserts and not target:
         assert "operations waited for an earlier one on their key" in "".join(document.warnings)

@@ -17,7 +17,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.trace_formats.own import line_of
 from ycsbpy.workload.trace_formats.reader import TraceReader
@@ -135,7 +135,7 @@ def test_lines_are_sorted_by_time_except_on_one_key(read):
 def test_preload(job_of, how, loaded, missing):
     with job_of(TWITTER, {"target": 0}, **how) as job:
         records = [job.workload.draw(Phase.LOAD, number) for number in range(job.preload)]
-        document = perform(job)
+        document = run_job(job)
     assert {one.key: len(one.values["field0"]) for one in records} == loaded
     assert document.phases[0].accounting.not_found == missing
     assert any(f"Records not found: {missing} of 6" in line for line in document.warnings) == bool(missing)
@@ -250,7 +250,7 @@ def test_a_long_file_is_read_during_the_run(job_of, monkeypatch):
     assert [(one.kind, one.key) for one in drawn] == [(INSERT, b"a"), (INSERT, b"b"), (READ, b"a"), (READ, b"b")]
     assert len(drawn[1].values["field0"]) == 5_000_000
     with job_of(text + "cut sh", {"operationcount": 6, "threadcount": 3}) as job:
-        [phase] = perform(job).phases
+        [phase] = run_job(job).phases
     assert (phase.accounting.ok, phase.problems[0].exit_code) == (6, 2)
     assert "trace:5: expected 3 columns" in phase.problems[0].text
 
@@ -259,7 +259,7 @@ def test_a_wrong_line_that_was_only_read_ahead_is_a_warning(job_of, monkeypatch)
     monkeypatch.setattr("ycsbpy.commands.replay._SAMPLE", 2)
     with job_of("a,set,1\n" * 6 + "cut sh", {"operationcount": 6}) as job:
         job.workload.draw(Phase.RUN, 6)
-        [problem] = perform(job).phases[0].problems
+        [problem] = run_job(job).phases[0].problems
     assert (problem.title, problem.exit_code) == ("Trace damaged", 0)
     assert problem.text.endswith("; the run ended before that line")
 
@@ -269,7 +269,7 @@ def test_a_run_says_if_it_repeats_only_a_part_of_the_trace(job_of, monkeypatch, 
     monkeypatch.setattr("ycsbpy.commands.replay._SPARE", 0)
     monkeypatch.setattr("ycsbpy.commands.replay._most_operations", lambda _: 5)
     with job_of("a,set,1\n" * lines, {"operationcount": 6}, preload=True) as job:
-        problems = perform(job).phases[0].problems
+        problems = run_job(job).phases[0].problems
     assert any("only the first 5 operations were read" in problem.text for problem in problems) == is_named
 
 

@@ -76,4 +76,4 @@ def chaos(
             lambda config, logs: check_logs(config, BenchArguments(), logs), echo.say, echo.show
         )
     with prepared as run:
-        report(run.job, outputs, how=run.perform, checked=run.checked)
+        report(run.job, outputs, executor=run.executor, checked=run.checked)

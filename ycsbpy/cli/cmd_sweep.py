@@ -19,7 +19,7 @@ from ycsbpy.experiment.data_plan import DataPlan
 from ycsbpy.experiment.folder import Folder
 from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
-from ycsbpy.experiment.sweeping import perform_sweep
+from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.measure.mistakes import MistakeError, mistakes_among
 from ycsbpy.measure.progress import Silent
@@ -137,7 +137,7 @@ def sweep(
         return
     printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), JobLoop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
-        result = run_and_close(loop, perform_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
+        result = run_and_close(loop, run_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(mistakes_among(failures)) == len(result.points):
         raise MistakeError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])

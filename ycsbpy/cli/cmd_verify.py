@@ -170,7 +170,7 @@ def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -
 def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None) -> str:
     from ycsbpy.commands.verify_data import verify_data
     from ycsbpy.fleet.workers import on_workers
-    from ycsbpy.jobs.bench import perform
+    from ycsbpy.jobs.bench import run_job
     from ycsbpy.jobs.conclusion import concluded, with_reports
 
     say = echo.say
@@ -178,7 +178,7 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], wo
     def do(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
         with loading() as observer:
-            document = perform(job, observer=observer, say=say, how=on_workers(workers))
+            document = run_job(job, observer=observer, say=say, executor=on_workers(workers))
         return concluded(job, document)[0]
 
     result = verify_data(

@@ -14,7 +14,7 @@ from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.workers import on_workers
-from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.bench import run_job, verdict
 from ycsbpy.jobs.conclusion import concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.running_job import not_written
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
     from ycsbpy.cli.printers import Printer
     from ycsbpy.jobs.baseline import Baseline
-    from ycsbpy.jobs.job import Job, Perform
+    from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
 
@@ -128,7 +128,7 @@ def _save_and_show(job: Job, document: Document, printer: Printer, *, shows_firs
 def report(
     job: Job,
     arguments: BenchArguments,
-    how: Perform | None = None,
+    executor: JobExecutor | None = None,
     baseline: Baseline | None = None,
     checked: Callable[[Document], Document] = lambda document: document,
     junit_file: str = "",
@@ -136,7 +136,7 @@ def report(
 ) -> None:
     """Run a job, show its progress and result, and write its reports.
 
-    ``how`` executes the job, for example on workers. ``checked`` adds the results of post-run checks to the report.
+    ``executor`` executes the job, for example on workers. ``checked`` adds the results of post-run checks to the report.
     Raises the job's most severe problem, which may be a regression against ``baseline``.
     """
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
@@ -168,7 +168,7 @@ def report(
 
     with stopped_by_sigterm(), output_may_be_lost(on_lost_output):
         with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
-            document = perform(job, observer=printer, say=printer.notify, stop=stop, how=how)
+            document = run_job(job, observer=printer, say=printer.notify, stop=stop, executor=executor)
         document = checked(document)
         is_long = sum(len(phase.windows) for phase in document.phases) > _MANY_WINDOWS
         document = _save_and_show(job, document, printer, shows_first=is_long)

@@ -18,7 +18,7 @@ from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
-from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.bench import run_job_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.recovery import COMPLETE
@@ -108,7 +108,7 @@ async def together(
     """Run ``job`` and ``others`` concurrently while injecting faults. Return the report of ``job``, with the faults."""
     with disturb(watchers["say"]) as injector:
         document, *_ = await asyncio.gather(
-            perform_async(job, **watchers), *(perform_async(other, stop=watchers["stop"]) for other in others)
+            run_job_async(job, **watchers), *(run_job_async(other, stop=watchers["stop"]) for other in others)
         )
     events = sorted((*document.events, *injector.faults), key=lambda event: event.wall_ns)
     return replace(document, events=tuple(events), warnings=(*document.warnings, *dict.fromkeys(injector.failures)))

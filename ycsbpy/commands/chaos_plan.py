@@ -18,7 +18,7 @@ from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.bench import run_job, verdict
 from ycsbpy.jobs.job import Job
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.config import Config
-    from ycsbpy.jobs.job import Perform, Say
+    from ycsbpy.jobs.job import JobExecutor, Say
     from ycsbpy.report.document import Document
 
 __all__ = ["Chaos", "DisturbedRun"]
@@ -44,7 +44,7 @@ class DisturbedRun(NamedTuple):
     """A prepared chaos run: the measured job, a function that runs it under faults, and one that adds check results."""
 
     job: Job
-    perform: Perform
+    executor: JobExecutor
     checked: Callable[[Document], Document]
 
 
@@ -134,7 +134,7 @@ class Chaos:
 
 
 def _load(config: Config) -> None:
-    if (problem := verdict(perform(Job.of("load", "tikv", config)))) is not None:
+    if (problem := verdict(run_job(Job.of("load", "tikv", config)))) is not None:
         raise problem
 
 

@@ -70,7 +70,7 @@ async def _drop(database: Database, say: Say, *, all_keys: bool) -> Dropped:
         if (table := open_table(driver, config)) is None:
             raise _no_tables(database)
         await table.refresh()
-        return await Deletion(table, config, say, all_keys=all_keys).perform()
+        return await Deletion(table, config, say, all_keys=all_keys).run()
 
 
 def _no_tables(database: Database) -> NotSupportedError:

@@ -19,7 +19,7 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_again
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
-from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.bench import run_job_async
 from ycsbpy.jobs.described_job import build_run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.jobs.job import Perform, Say
+    from ycsbpy.jobs.job import JobExecutor, Say
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
@@ -117,10 +117,12 @@ def search_job(
     return job
 
 
-def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: float | None = None) -> Perform:
+def capacity_search(
+    minutes: float = 3.0, executor: JobExecutor | None = None, max_rate: float | None = None
+) -> JobExecutor:
     """Return a job executor that searches for the capacity for about ``minutes``.
 
-    ``how`` is the underlying executor, by default ``perform_async``. No step's target rate exceeds ``max_rate``. The
+    ``executor`` is the underlying executor, by default ``run_job_async``. No step's target rate exceeds ``max_rate``. The
     report has the result in ``capacity``, and its phase is the step that ran at the rate found.
     """
     if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
@@ -131,7 +133,7 @@ def capacity_search(minutes: float = 3.0, how: Perform | None = None, max_rate: 
     ) -> Document:
         measurement = RateSearch(check_objectives(job.objectives), minutes * 60, say, max_rate)
         job = replace(job, objectives=(), search=measurement)
-        document = await (how or perform_async)(job, observer=observer, say=say, stop=stop)
+        document = await (executor or run_job_async)(job, observer=observer, say=say, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:
             return _without_result(document)

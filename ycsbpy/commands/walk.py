@@ -34,7 +34,7 @@ from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.jobs.bench import perform, verdict
+from ycsbpy.jobs.bench import run_job, verdict
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
@@ -248,7 +248,7 @@ class _Walker:
         step.saw = f"{counted(len(snapshot.stores), 'store')}, {_regions(snapshot)}"
 
     def _load(self, step: Step, records: int) -> None:
-        document = self._perform("load", {"recordcount": records})
+        document = self._run_job("load", {"recordcount": records})
         phase = document.phases[-1]
         step.facts = {"records": phase.accounting.ok, "seconds": phase.seconds, "per_second": phase.throughput}
         step.saw = f"{phase.accounting.ok:,} records, {phase.throughput:,.0f} per second"
@@ -298,7 +298,7 @@ class _Walker:
             step.saw += f", {ended.unknown} writes with unknown outcome"
 
     def _data(self, step: Step) -> None:
-        document = self._perform("run", {
+        document = self._run_job("run", {
             "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **READ_EVERY_RECORD,
         })  # fmt: skip
         count = count_records(document, self.plan.all_records)
@@ -340,11 +340,11 @@ class _Walker:
             "giveupafter": GIVE_UP_S,
         }
 
-    def _perform(self, command: Command, values: dict[str, object]) -> Document:
+    def _run_job(self, command: Command, values: dict[str, object]) -> Document:
         config = load_config(("workloada",), arguments={**self._properties(), **values})
         job = Job.of(command, "tikv", config)
         with self._loading() as observer:
-            document = perform(job, observer=observer, say=self._notify)
+            document = run_job(job, observer=observer, say=self._notify)
         problem = verdict(document)
         if problem is not None:
             raise problem

@@ -13,7 +13,7 @@ from ycsbpy.config import Placed
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.experiment.plan import Options, Plan, parse_vary
-from ycsbpy.experiment.sweeping import perform_sweep
+from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import configured
@@ -82,7 +82,7 @@ def sweep(
     )
     stop = StopSignal()
     with TemporaryDirectory(prefix="ycsbpy-sweep-") if out is None else nullcontext(out) as folder:
-        work = perform_sweep(plan, Path(folder).expanduser(), stop=stop, say=say, is_temporary=out is None)
+        work = run_sweep(plan, Path(folder).expanduser(), stop=stop, say=say, is_temporary=out is None)
         return run_blocking(work, stop.request)
 
 

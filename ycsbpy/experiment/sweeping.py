@@ -35,14 +35,14 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.experiment.plan import Case, Plan, Run
-    from ycsbpy.jobs.job import Job, Perform, Say
+    from ycsbpy.jobs.job import Job, JobExecutor, Say
     from ycsbpy.measure.progress import Observer
     from ycsbpy.report.document import Document
 
-__all__ = ["perform_sweep"]
+__all__ = ["run_sweep"]
 
 
-async def perform_sweep(
+async def run_sweep(
     plan: Plan, path: Path, *, stop: StopSignal, say: Say, observer: Observer | None = None, is_temporary: bool = False
 ) -> SweepResult:
     """Execute the runs that have no report in the folder yet, then write the HTML page and the CSV file.
@@ -58,7 +58,7 @@ async def perform_sweep(
             say(f"warning: {warning}")
         if folder.left or folder.state.tables:
             async with AsyncExitStack() as stack:
-                await _Sweep(plan, folder, stack, stop, say, observer).perform(is_temporary=is_temporary)
+                await _Sweep(plan, folder, stack, stop, say, observer).run_all(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
             say(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
@@ -79,7 +79,7 @@ class _Sweep:
         """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.left) < len(plan.runs)
 
-    async def perform(self, *, is_temporary: bool) -> None:
+    async def run_all(self, *, is_temporary: bool) -> None:
         await self._stop.unless_requested(self._begin())
         left, total, began = self._folder.left, len(self._plan.runs), time.monotonic()
         last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.key
@@ -151,9 +151,9 @@ class _Sweep:
             return None
         if case.shown and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
-        how = on_workers(options.workers)
-        how = capacity_search(options.minutes, how, options.max_rate) if options.capacity else how
-        document = await self._job(options.job(case.database, config), how)
+        executor = on_workers(options.workers)
+        executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
+        document = await self._job(options.job(case.database, config), executor)
         if mistakes := mistakes_among(document.headlines):
             raise MistakeError(mistakes)
         return document
@@ -162,10 +162,10 @@ class _Sweep:
         """Run a load on this machine. ``--workers`` is ignored, because the number of workers may not suit a load."""
         return await self._job(job, on_workers(None if self._options.workers is None else "1"))
 
-    async def _job(self, job: Job, how: Perform) -> Document:
+    async def _job(self, job: Job, executor: JobExecutor) -> Document:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep
         with self._stop.listening(stop.request):
-            return await how(job, observer=self._observer, say=self._detail, stop=stop)
+            return await executor(job, observer=self._observer, say=self._detail, stop=stop)
 
     async def _drop(self, case: Case) -> None:
         if self._clusters.ends_with_sweep(case):

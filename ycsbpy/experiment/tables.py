@@ -42,10 +42,10 @@ _SWEEP = "the sweep"
 class Tables:
     """Loads, reuses and drops the tables of a sweep. Variants with the same ``key`` share a table."""
 
-    def __init__(self, plan: Plan, folder: Folder, perform: Callable[[Job], Awaitable[Document]], say: Say) -> None:
+    def __init__(self, plan: Plan, folder: Folder, run_job: Callable[[Job], Awaitable[Document]], say: Say) -> None:
         self._options = plan.options
         self._folder, self._state = folder, folder.state
-        self._perform, self._say = perform, say
+        self._run_job, self._say = run_job, say
         self.data = DataPlan(plan, folder.state)
         self.key = dict(self.data.key)
         self.users = {key: case for case, key in self.key.items()}
@@ -157,7 +157,7 @@ class Tables:
             self._told.add(name)
             self._say(f"{name}, which the sweep does not drop")
         if workload.operation_names(Phase.LOAD):
-            await self._perform_load(case, Job.of("load", case.database, for_load(config)))
+            await self._run_load(case, Job.of("load", case.database, for_load(config)))
 
     async def _load(self, case: Case, config: Config) -> None:
         database, key = case.database, self.key[case]
@@ -171,18 +171,18 @@ class Tables:
         if can_resume:
             try:
                 with suppress(LoadComplete):
-                    await self._perform_load(case, await asyncio.to_thread(resumed_job, database, config))
+                    await self._run_load(case, await asyncio.to_thread(resumed_job, database, config))
             except UsageError as error:  # the sweep owns the table, so it may drop it
                 self._say(f"its load cannot be continued, so it begins again ({error})")
                 await self._drop(case, config)
             else:
                 return
-        await self._perform_load(case, Job.of("load", database, config))
+        await self._run_load(case, Job.of("load", database, config))
 
-    async def _perform_load(self, case: Case, job: Job) -> None:
+    async def _run_load(self, case: Case, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
         self._say(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
-        document = await self._perform(job)
+        document = await self._run_job(job)
         if mistakes := mistakes_among(document.headlines):
             raise MistakeError(mistakes, job.config.files)
         if (error := verdict(document)) is not None:

@@ -17,7 +17,7 @@ from ycsbpy.config.masking import remember
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.counts import pack_series
-from ycsbpy.jobs.bench import perform_async
+from ycsbpy.jobs.bench import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.measure.progress import Progress, Silent
@@ -89,7 +89,7 @@ class Worker:
         heartbeats = asyncio.create_task(self._stay_alive())
         try:
             if (order := await self._order.get()) is not None:
-                self._tell(messages.Result(_without_sent_windows(await self._perform(order))))
+                self._tell(messages.Result(_without_sent_windows(await self._run_job(order))))
         except Exception as error:  # noqa: BLE001  the parent reports it
             self._tell(messages.Failed(_sendable(error)))
         finally:
@@ -106,7 +106,7 @@ class Worker:
             self._tell(messages.Alive())
             await asyncio.sleep(_ALIVE_S)
 
-    async def _perform(self, order: messages.Order) -> Document:
+    async def _run_job(self, order: messages.Order) -> Document:
         WORKERS.set(order.shard.count)
         WORKERS_ON_HOST.set(order.workers_on_host)
         facts = _unpack_job(order)
@@ -119,7 +119,7 @@ class Worker:
             job = replace(job, search=partial(self._run_steps, job))
         check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
         await self.stop.unless_requested(self._start.meet(0))
-        return await perform_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
+        return await run_job_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
 
     async def _run_steps(self, job: Job, run: PhaseRunner, order: PhaseOrder) -> Summary:
         """Run the steps that the parent's capacity search requests. The driver stays open between steps."""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.bench import perform_async, verdict
+from ycsbpy.jobs.bench import run_job_async, verdict
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.fleet.crew import WorkerPool
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Perform, Say
+    from ycsbpy.jobs.job import JobExecutor, Say
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
@@ -36,14 +36,14 @@ __all__ = ["check_scheduler", "on_workers", "workers_for"]
 _MAIN = "__main__:"
 
 
-def on_workers(where: str | None) -> Perform:
-    """Return a function that runs a job on workers, with the interface of ``perform_async``.
+def on_workers(where: str | None) -> JobExecutor:
+    """Return a function that runs a job on workers, with the interface of ``run_job_async``.
 
     ``where`` is a number of local processes, ``auto``, or a Dask scheduler's address like ``tcp://10.0.0.1:8786``. With
     ``None``, the scenario's ``workers`` property applies.
     """
 
-    async def perform(job: Job, *, say: Say = lambda _: None, **options: Any) -> Document:
+    async def run_job(job: Job, *, say: Say = lambda _: None, **options: Any) -> Document:
         workers = workers_for(job, where)
 
         def notify_and_record(line: str) -> None:
@@ -51,16 +51,16 @@ def on_workers(where: str | None) -> Perform:
             say(line)
 
         try:
-            return await perform_async(job, say=notify_and_record, workers=workers, **options)
+            return await run_job_async(job, say=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if workers.where != AUTO or job.command != "run" or workers.pool is None or workers.pool.has_started:
                 raise
             say("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
-        document = await perform_async(job, say=say, **options)
+        document = await run_job_async(job, say=say, **options)
         return revised(document, warnings=(*other_warnings(document), warning))
 
-    return perform
+    return run_job
 
 
 def workers_for(job: Job, where: str | None) -> _Workers:
@@ -221,5 +221,5 @@ async def _load_first(job: Job, running: RunningJob) -> None:
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
     load = Job.of("load", job.database, config, workload=job.workload if job.has_own_workload else None)
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
-    if (error := verdict(await perform_async(load, observer=running.observer))) is not None:
+    if (error := verdict(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

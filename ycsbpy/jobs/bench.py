@@ -37,33 +37,33 @@ if TYPE_CHECKING:
         YcsbpyError,
     )
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Job, Perform, Say
+    from ycsbpy.jobs.job import Job, JobExecutor, Say
     from ycsbpy.report.document import Document
 
-__all__ = ["perform", "perform_async", "verdict"]
+__all__ = ["run_job", "run_job_async", "verdict"]
 
 
-def perform(
+def run_job(
     job: Job,
     *,
     observer: Observer | None = None,
     say: Say = lambda _: None,
     stop: StopSignal | None = None,
-    how: Perform | None = None,
+    executor: JobExecutor | None = None,
 ) -> Document:
     """Run a job on a new event loop and return its report. The calling thread must not be running an event loop.
 
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the job; on other threads, use ``stop``. The report then has the
-    results so far. ``how`` defaults to ``perform_async``. Raises ``YcsbpyError`` if the job cannot start.
+    results so far. ``executor`` defaults to ``run_job_async``. Raises ``YcsbpyError`` if the job cannot start.
     """
     stop, loop = stop or StopSignal(), JobLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
         say(start_text(start_ns))
     with stopped_by_signals(loop, stop, say):
-        return run_and_close(loop, (how or perform_async)(job, observer=observer, say=say, stop=stop))
+        return run_and_close(loop, (executor or run_job_async)(job, observer=observer, say=say, stop=stop))
 
 
-async def perform_async(
+async def run_job_async(
     job: Job,
     *,
     observer: Observer | None = None,
@@ -84,11 +84,11 @@ async def perform_async(
     reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
-            await _perform_steps(running, workers, stack)
+            await _run_steps(running, workers, stack)
     return running.document()
 
 
-async def _perform_steps(running: RunningJob, workers: Workers | None, stack: AsyncExitStack) -> None:
+async def _run_steps(running: RunningJob, workers: Workers | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.are_remote
     database = check_job(job, running.warn_once, is_local=not is_remote, has_client=running.is_worker)

@@ -39,13 +39,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Completion", "Job", "Perform", "Say"]
+__all__ = ["Completion", "Job", "JobExecutor", "Say"]
 
 Say = Callable[[str], None]
 """A callback that shows a status message to the user."""
 
-Perform = Callable[..., Coroutine[Any, Any, "Document"]]
-"""A function that runs a job, in this process or on workers. It takes the arguments of ``perform_async``."""
+JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]
+"""A function that runs a job, in this process or on workers. It takes the arguments of ``run_job_async``."""
 
 _shape_of_records = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
                                "zeropadding", "insertorder", "dataintegrity")  # fmt: skip

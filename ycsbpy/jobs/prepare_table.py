@@ -65,7 +65,7 @@ async def drop_data(job: Job, table: Table, say: Say) -> None:
     with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
     with_metadata.silent = table.silent
     await with_metadata.refresh()
-    for line in f"dropdata: {await Deletion(with_metadata, job.config, say).perform()}".splitlines():
+    for line in f"dropdata: {await Deletion(with_metadata, job.config, say).run()}".splitlines():
         say(line)
     await table.refresh()
 
@@ -76,7 +76,7 @@ async def _conclude(running: RunningJob, ready: Ready, heartbeat: Heartbeat | No
     problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
         check = LoadCheck(job, ready.driver, table, running.checkpointer, summary)
-        await stop.unless_requested(check.perform(heartbeat, running.say))
+        await stop.unless_requested(check.run(heartbeat, running.say))
         problem = check.problem()
     if problem is not None:
         running.problems.append(problem)

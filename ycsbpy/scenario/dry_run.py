@@ -51,11 +51,11 @@ def dry_run_lines(
     yield from _head_lines(scenario, config, workload, calls)
     dry_run, shown = DryRun(scenario, config, workload.seed or 0, calls, check_command), []
     for step in scenario.schema_steps.values():
-        created = dry_run.perform_once(step)
+        created = dry_run.simulate_hook(step)
         if "load" in commands or created.result.outcome:
             shown.append((created, "the schema"))
     if "sql" in calls:
-        shown += [(dry_run.perform_once(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
+        shown += [(dry_run.simulate_hook(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
     loaded = _simulate_load(dry_run, config, records, is_for_run="run" in commands)
     for part, operations in loaded:
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
@@ -65,12 +65,12 @@ def dry_run_lines(
         planned = len(records) - int(config.has_after_load)
         yield f"data     in memory, with {len(in_memory):,} of {counted(planned, 'record')}"
     if "run" in commands:
-        shown += [(dry_run.perform_once(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
+        shown += [(dry_run.simulate_hook(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
         for number, name in _examples(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
-            shown += [(one, share) for one in dry_run.perform(scenario.operations[name], Phase.RUN, [number])]
+            shown += [(one, share) for one in dry_run.simulate(scenario.operations[name], Phase.RUN, [number])]
     if "load" in commands:
-        shown += [(dry_run.perform_once(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
+        shown += [(dry_run.simulate_hook(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
     yield from _example_lines(shown)
 
 
@@ -83,15 +83,15 @@ def _simulate_load(
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
         step, numbers = numbered.step, numbered.own_numbers(records)
-        done = dry_run.perform(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
+        done = dry_run.simulate(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
         if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
-            done += dry_run.perform(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
+            done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
         if lacks_records and done:
             done[-1] = _excuse_failure(done[-1])
         lacks_records |= len(done) < len(numbers)
         parts.append(("the load", done))
     for step in config.scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
-        called = dry_run.perform_once(step)
+        called = dry_run.simulate_hook(step)
         parts.append(("after the load", [_excuse_failure(called) if lacks_records else called]))
     return parts
 

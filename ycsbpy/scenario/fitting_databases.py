@@ -46,7 +46,7 @@ def advise_databases(script: Script | None, config: Config) -> str:
 
 def _find_fitting(scenario: Scenario, config: Config) -> tuple[str, str] | None:
     dry_run = DryRun(scenario, config, seed=0)
-    operations = (dry_run.perform(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
+    operations = (dry_run.simulate(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
     for done in chain(dry_run.sample_load(), operations):
         for call in done.calls:
             if call.name == "sql":

@@ -68,10 +68,10 @@ class _RecordPerformer(Performer):
         self.unrepeatable: set[int] = set()
 
     def load(self, operation: Operation) -> Awaitable[Result]:
-        return self._repeat(operation) if operation.number in self.in_doubt else self.perform(operation)
+        return self._repeat(operation) if operation.number in self.in_doubt else self.execute(operation)
 
     async def _repeat(self, operation: Operation) -> Result:
-        result: Result = await self._idempotent.perform(operation)
+        result: Result = await self._idempotent.execute(operation)
         if result.error in (NOT_REPEATABLE, CHANGES_KEY):
             self.unrepeatable.add(operation.number)
             return self.in_doubt[operation.number]
@@ -236,7 +236,7 @@ class ScenarioLoad(ScenarioWorkload):
             seed = self.scenario._seed_of(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
                 blocks = Blocks(task.records, task.block, seed, task.offset, self._log, self._compact_log_if_due)
-                calls[task.kind] = blocks.performer(task.step, function, counted).perform
+                calls[task.kind] = blocks.performer(task.step, function, counted).execute
             else:
                 self._record_performers[task.kind] = _RecordPerformer(task.step, function, counted, seed)
                 calls[task.kind] = self._record_performers[task.kind].load

@@ -104,13 +104,13 @@ class DryRun:
         self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_dry_run=has_own_calls)
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
-    def perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
+    def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         """Simulate a step for each operation number in turn. Stops early at a failure, after 2 seconds, or after
         writing 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
-            return thread.submit(asyncio.run, self._perform(step, phase, numbers)).result()
+            return thread.submit(asyncio.run, self._simulate(step, phase, numbers)).result()
 
-    def perform_once(self, step: Step) -> Rehearsed:
+    def simulate_hook(self, step: Step) -> Rehearsed:
         """Simulate a hook that takes no ``draw`` argument, such as a schema function."""
 
         @wraps(step.function)
@@ -118,18 +118,18 @@ class DryRun:
             for item in items_of(step, self._scenario, self._config):
                 await step.function(db, *item, **parameters)
 
-        (done,) = self.perform(replace(step, function=function), Phase.LOAD, [0])
+        (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
         return done._replace(number=None)
 
     def sample_load(self) -> Iterator[Rehearsed]:
         """Simulate the schema functions, the first record of each load step, and the ``after_load`` hooks."""
         scenario = self._scenario
-        yield from map(self.perform_once, scenario.schema_steps.values())
+        yield from map(self.simulate_hook, scenario.schema_steps.values())
         for step in scenario.load_steps:
-            yield from self.perform(step, Phase.LOAD, [0])
-        yield from map(self.perform_once, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
+            yield from self.simulate(step, Phase.LOAD, [0])
+        yield from map(self.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
 
-    async def _perform(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
+    async def _simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         function = with_parameters(step, self._scenario, self._config)
         seed = self._scenario._seed_of(step, self._seed)  # noqa: SLF001  hidden from users
         is_block = self._loads_in_transactions and step in self._scenario.load_steps
@@ -142,7 +142,7 @@ class DryRun:
             try:
                 with noticing_awaits():
                     async with asyncio.timeout(self._table.seconds):
-                        result = await performer.perform(Operation(number, 0, b""))
+                        result = await performer.execute(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
             lacks_answers = has_lookups or any(call.name in _OWN_CALLS for call in self._calls)

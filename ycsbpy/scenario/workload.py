@@ -90,7 +90,7 @@ class ScenarioWorkload(StepSource, Workload):
             if table.has_sessions:
                 counted.access.only_counts_rows = self._identity in ONLY_COUNTING_ROWS
             function = with_parameters(step, self.scenario, self.config, self._lookup_results)
-            calls[kind] = Performer(step, function, counted, self.seed, phase).perform
+            calls[kind] = Performer(step, function, counted, self.seed, phase).execute
         return calls
 
     async def create_schema(self, driver: DriverBase, say: Callable[[str], None]) -> None:
@@ -233,5 +233,5 @@ class ScenarioWorkload(StepSource, Workload):
         for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.own_numbers(self.records)
             count = min(len(records), max(1, most * len(records) // max(1, len(self.records))))
-            sample += dry_run.perform(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
+            sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample

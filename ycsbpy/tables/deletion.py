@@ -121,7 +121,7 @@ class Deletion:
         self.say = say
         self._told_s = time.monotonic()
 
-    async def perform(self) -> Dropped:
+    async def run(self) -> Dropped:
         """Delete the table and its metadata.
 
         Raises ``UsageError`` if another command is writing to the table, and ``ClusterError`` if the database fails.

@@ -53,7 +53,7 @@ class LoadCheck:
         self._holes = Holes()
         self._why_unchecked = "the command was stopped"
 
-    async def perform(self, heartbeat: Heartbeat, say: Callable[[str], None]) -> None:
+    async def run(self, heartbeat: Heartbeat, say: Callable[[str], None]) -> None:
         job, table = self._job, self._table
         if self._checkpointer.needs_quiet:
             await heartbeat.look_between_beats()

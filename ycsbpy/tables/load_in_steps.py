@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.tables.load_parts import PREFIX, first_missing
 from ycsbpy.tables.load_progress import FORMAT, Checkpointer, stored_parts
-from ycsbpy.tables.load_proof import how_to_start_anew
+from ycsbpy.tables.load_proof import reload_advice
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -90,7 +90,7 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
         if stored != counts or not config.has_order:
             raise UsageError(
                 f"--resume: the load of {table} has begun with other steps or counts than the scenario has now "
-                f"({printable(str(stored or part.recordcount), 300)}); {how_to_start_anew(table)}"
+                f"({printable(str(stored or part.recordcount), 300)}); {reload_advice(table)}"
             )
 
 
@@ -108,13 +108,13 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
         stored = [["", end]]
     then = {str(step[0]): step[1] for step in stored}
     renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]
-    advice = how_to_start_anew(table)
+    advice = reload_advice(table)
     if list(then) == [""] or stored == now:
         advice = "load --resume continues it"
     for name, count in now:
         loaded = then[str(name)] if name in then else renamed.pop(0) if renamed else 0
         if int(count) > loaded:
-            advice = how_to_start_anew(table) if loaded else advice
+            advice = reload_advice(table) if loaded else advice
             written = f"{loaded:,} of the {count:,} records of the step {name}"
             return f"the load is unfinished: it has written {written}; {advice}"
     if config.has_after_load and end == sum(then.values()):

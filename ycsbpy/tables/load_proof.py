@@ -36,7 +36,7 @@ __all__ = [
     "RefusedCalls",
     "Rest",
     "check_log_has_tables",
-    "how_to_start_anew",
+    "reload_advice",
     "rest_of_scenario",
     "why_log_proves_nothing",
 ]
@@ -49,7 +49,7 @@ class Rest(NamedTuple):
     repeats: bool = False
 
 
-def how_to_start_anew(table: Table | None, *, has_only_keys: bool = False) -> str:
+def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
     """Return advice on restarting a load from scratch. ycsbpy can delete only declared tables and key-value data."""
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
@@ -113,7 +113,7 @@ async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own:
     elif start < own.end and not await table.is_empty():
         reason = await why_log_proves_nothing(table)
     if reason:
-        raise UsageError(f"--resume cannot tell which records are there: {reason}; {how_to_start_anew(table)}")
+        raise UsageError(f"--resume cannot tell which records are there: {reason}; {reload_advice(table)}")
     return start
 
 
@@ -148,7 +148,7 @@ class RefusedCalls(Silent):
     def check(self, summary: Summary) -> None:
         """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
         if (refusal := _find_refusal(summary.errors)) is not None:
-            advice = how_to_start_anew(self._table, has_only_keys=refusal.error == CHANGES_KEY)
+            advice = reload_advice(self._table, has_only_keys=refusal.error == CHANGES_KEY)
             raise UsageError(
                 f"--resume would repeat records that may be there: {refusal.example}; {advice} (--force continues, if "
                 "you know that a repeated record changes nothing)"

@@ -52,14 +52,14 @@ def key_pattern(config: ScenarioConfig, *, of_load: bool = False) -> Callable[[b
 def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
     scenario = config.scenario
     dry_run = DryRun(scenario, config, 0)
-    done = [*map(dry_run.perform_once, scenario.schema_steps.values())]
+    done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
     for step, numbers in config.numbered_steps():
-        done += dry_run.perform(step, Phase.LOAD, range(min(_EXAMPLES, len(numbers))))
-    done += map(dry_run.perform_once, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
+        done += dry_run.simulate(step, Phase.LOAD, range(min(_EXAMPLES, len(numbers))))
+    done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not of_load:
-        done += map(dry_run.perform_once, scenario._resets)  # noqa: SLF001  hidden from users
+        done += map(dry_run.simulate_hook, scenario._resets)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
-            done += dry_run.perform(step, Phase.RUN, range(_EXAMPLES))
+            done += dry_run.simulate(step, Phase.RUN, range(_EXAMPLES))
     return {key for operation in done for key in operation.written}
 
 

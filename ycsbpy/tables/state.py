@@ -15,7 +15,7 @@ from ycsbpy.tables.description import EMPTIED
 from ycsbpy.tables.load_in_steps import added_steps_text, unfinished_steps_text
 from ycsbpy.tables.load_parts import PREFIX, first_missing
 from ycsbpy.tables.load_progress import stored_parts
-from ycsbpy.tables.load_proof import how_to_start_anew
+from ycsbpy.tables.load_proof import reload_advice
 from ycsbpy.tables.scenario_tables import ScenarioTables
 
 if TYPE_CHECKING:
@@ -129,7 +129,7 @@ async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownershi
     was_filled = not (created.was_left_empty or created.lacks_objects)  # earlier releases did not record this
     if was_filled and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
         if EMPTIED in table.metadata or ownership.is_of_release:  # earlier releases wrote no such marker
-            reason = f"the tables are empty, probably because of an earlier run; {how_to_start_anew(table)}"
+            reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableState(Condition.CONSUMED, reason)
         return _lost(table, "the tables were emptied since their load")
     written = range(0) if log is None or not log.loaded else _written_records(table, config)
@@ -148,4 +148,4 @@ def _written_records(table: Table, config: LoadConfig) -> range:
 
 
 def _lost(table: Table, fact: str) -> TableState:
-    return TableState(Condition.LOST, f"{fact}; {how_to_start_anew(table)}")
+    return TableState(Condition.LOST, f"{fact}; {reload_advice(table)}")

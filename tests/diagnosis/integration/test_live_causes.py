@@ -13,7 +13,7 @@ from slow_proxy import Proxy
 import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.diagnosis.store_ping import round_trip_s
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.diagnosis import IN_STORES
 from ycsbpy.measure.progress import Silent
@@ -128,7 +128,7 @@ def test_each_operation_that_waits_for_a_lost_store_counts_once(fault):
         reads = {"recordcount": 50, "readproportion": 1, "updateproportion": 0, "operationcount": 1200}
         job = Job.of("run", "tikv", make_config({**on(cluster), **reads, "threadcount": 32, "target": 200}))
         try:
-            (summary,) = perform(job, observer=Once(lambda: os.kill(pid, fault))).phases
+            (summary,) = run_job(job, observer=Once(lambda: os.kill(pid, fault))).phases
         finally:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)

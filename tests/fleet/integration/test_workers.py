@@ -15,7 +15,7 @@ from processes import until
 
 import ycsbpy
 from ycsbpy.config import make_config
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.progress import Silent
 from ycsbpy.minicluster import NullCluster
@@ -100,7 +100,7 @@ def run(stores: NullCluster, workers: str, observer: Any = None, **properties: A
 
     values = {"recordcount": 1000, "operationcount": 9000, "threadcount": 12, "target": 3000}
     config = make_config({**values, "tikv.pd": stores.endpoint, **properties})
-    return perform(Job.of("run", "tikv", config), observer=observer, how=on_workers(workers))
+    return run_job(Job.of("run", "tikv", config), observer=observer, executor=on_workers(workers))
 
 
 @pytest.mark.release

@@ -12,7 +12,7 @@ from processes import until
 import ycsbpy
 from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.jobs.bench import perform
+from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.described_job import job_for
 from ycsbpy.jobs.existing_table import ask
 from ycsbpy.runner.stop import StopSignal
@@ -38,7 +38,7 @@ def notes(table):
 
 def stoppable(command, properties, stop):
     """Do a slow command until it is stopped."""
-    return perform(job_for(command, "tikv", ycsbpy.make_config({**properties, "target": 5})), stop=stop)
+    return run_job(job_for(command, "tikv", ycsbpy.make_config({**properties, "target": 5})), stop=stop)
 
 
 @contextmanager

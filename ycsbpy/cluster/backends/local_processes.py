@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
     from ycsbpy.processes.child import Child
 
-__all__ = ["Launch", "ProcessBackend", "ended_with", "how_it_ended", "local_environment"]
+__all__ = ["Launch", "ProcessBackend", "describe_exit_status", "ended_with", "local_environment"]
 
 POLL_S = 0.1
 PD_PORT, KV_PORT = 2379, 20160
@@ -61,13 +61,13 @@ class _Running:
     reported: bool = False
 
 
-def ended_with(name: str, how: str, last_line: str) -> str:
+def ended_with(name: str, exit_status: str, last_line: str) -> str:
     """Format the error message for a required process that has exited, including the last line of its log."""
     ending = f"; its log ends: {' '.join(last_line.split())[-LOG_TAIL_CHARACTERS:]}" if last_line.strip() else ""
-    return f"{name} ended ({how}){ending}"
+    return f"{name} ended ({exit_status}){ending}"
 
 
-def how_it_ended(status: int) -> str:
+def describe_exit_status(status: int) -> str:
     """Describe an exit status."""
     return f"signal {-status}" if status < 0 else f"exit status {status}"
 
@@ -180,7 +180,7 @@ class ProcessBackend(ABC):
             status = running.child.returncode
             if status is not None and not running.reported:
                 running.reported = True
-                self._context.notify(f"{running.instance.name} quit: {how_it_ended(status)}")
+                self._context.notify(f"{running.instance.name} quit: {describe_exit_status(status)}")
                 for line in log_tail(running.child.log).splitlines():
                     self._context.notify(f"  {line}")
                 self._context.notify(f"check detail log from: {running.instance.log}")
@@ -327,7 +327,7 @@ class ProcessBackend(ABC):
         if reason:
             return f"{running.instance.name}: {reason}"
         tail = log_tail(running.child.log, 1) or log_tail(running.place.folder / f"{running.instance.role}.log", 1)
-        return ended_with(running.instance.name, how_it_ended(status), tail)
+        return ended_with(running.instance.name, describe_exit_status(status), tail)
 
     def _reported_problem(self, child: Child) -> str:
         """Return the startup error that the child reported, or an empty string if its program reports none."""
@@ -368,7 +368,7 @@ def _instance(place: Place, role: Role) -> Instance:
 
 def _current_instance(running: _Running) -> Instance:
     status = running.child.returncode
-    return running.instance if status is None else replace(running.instance, ended=how_it_ended(status))
+    return running.instance if status is None else replace(running.instance, ended=describe_exit_status(status))
 
 
 GRACEFUL = signal.SIGTERM

@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.backends.base import Availability
-from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, ended_with, how_it_ended
+from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, describe_exit_status, ended_with
 from ycsbpy.cluster.ports import usual_port
 from ycsbpy.cluster.tikv import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.cluster.topology import Instance, Role
@@ -133,7 +133,9 @@ class TiupBackend:
         except (OSError, subprocess.TimeoutExpired) as error:
             return Availability(available=False, why=f"{program} cannot be run: {error}")
         if completed.returncode:
-            return Availability(available=False, why=f"{program} --version: {how_it_ended(completed.returncode)}")
+            return Availability(
+                available=False, why=f"{program} --version: {describe_exit_status(completed.returncode)}"
+            )
         version = (completed.stdout.split() or ["?"])[0]
         return Availability(available=True, why=f"{program}, version {version}")
 
@@ -217,7 +219,7 @@ class TiupBackend:
         raise NotSupportedError("tiup playground cannot restart a store")
 
     def instances(self) -> Sequence[Instance]:
-        ended = how_it_ended(status) if (status := self._status()) is not None else ""
+        ended = describe_exit_status(status) if (status := self._status()) is not None else ""
         ordered = sorted(
             self._instances.values(),
             key=lambda instance: (instance.role is not Role.PD, instance.store_id, instance.pid),
@@ -230,7 +232,7 @@ class TiupBackend:
             answer_or(self._refresh, None)
         elif not self._reported and self._child is not None:
             self._reported = True
-            self._context.notify(f"tiup quit: {how_it_ended(status)}")
+            self._context.notify(f"tiup quit: {describe_exit_status(status)}")
             self._context.notify(log_tail(self._child.log))
 
     def stop(self, grace_s: float) -> None:
@@ -295,7 +297,7 @@ class TiupBackend:
             status = self._status()
             if status is not None:
                 tail = " | ".join(ANSI.sub("", log_tail(self._child.log, 3)).split("\n"))
-                raise ClusterError(f"tiup ended ({how_it_ended(status)}); its output ends: {tail}")
+                raise ClusterError(f"tiup ended ({describe_exit_status(status)}); its output ends: {tail}")
             if time.monotonic() > deadline:
                 raise ClusterError(f"{problem} after {self._context.spec.wait_s:g} s{hint}")
             self._context.stopping.wait(POLL_S)
@@ -446,7 +448,7 @@ def clean_tag(program: str, tag: str, notify: Callable[[str], None]) -> None:
             stdin=subprocess.DEVNULL,
         )
         if completed.returncode:
-            notify(f"tiup clean {tag}: {how_it_ended(completed.returncode)}")
+            notify(f"tiup clean {tag}: {describe_exit_status(completed.returncode)}")
     except (OSError, subprocess.TimeoutExpired) as error:
         notify(f"tiup clean {tag}: {error}")
     shutil.rmtree(folder, ignore_errors=True)

@@ -129,11 +129,11 @@ class _MongoSession(Session):
         if command.name == "renameCollection":
             _check_rename(command.document, self._sessions.database.name)
         if self._merged is None:
-            return self._perform(command)
+            return self._execute(command)
         caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
         if self._merged.add(command, (caller.f_code.co_filename, caller.f_lineno)):
             return _as_answer({"n": len(command.document["documents"]), "ok": 1.0})
-        return self._perform_after_merged(command)
+        return self._flush_and_execute(command)
 
     def merge_inserts(self) -> None:
         """Start buffering plain inserts until ``send_merged`` is called or another command is sent."""
@@ -143,16 +143,16 @@ class _MongoSession(Session):
         async with self._turn:
             for insert in self._merged.take_all() if self._merged else ():
                 try:
-                    await self._perform(insert.command)
+                    await self._execute(insert.command)
                 except StatementError as error:
                     error.line = insert.line
                     raise
 
-    async def _perform_after_merged(self, command: Command) -> Document:
+    async def _flush_and_execute(self, command: Command) -> Document:
         await self.send_merged()
-        return await self._perform(command)
+        return await self._execute(command)
 
-    def _perform(self, command: Command) -> Awaitable[Document]:
+    def _execute(self, command: Command) -> Awaitable[Document]:
         if self._sessions.resumes_load and command.name == "insert" and (ids := _ids_of(command)):
             return self._insert_missing(command, ids)
         return self._send(command)

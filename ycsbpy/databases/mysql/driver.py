@@ -556,7 +556,7 @@ class MysqlDriver(SqlDriver):
         return super().checks(intent)
 
     async def check_server(self, intent: Intent) -> None:
-        await self.checks(intent).perform()
+        await self.checks(intent).check_server()
         if self.dialect.is_run and (seconds := sum(each.staleness_s for each in self.dialect.variables)):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
             await asyncio.sleep(seconds)

@@ -202,12 +202,12 @@ class RedisSession(Session):
         if not sessions.table.was_read:
             await sessions.table.read(sessions.router.masters())
         if len(words) == 1 and isinstance(words[0], list):
-            return await self._perform(self._parts_of(words[0]))
+            return await self._send_parts(self._parts_of(words[0]))
         check_words(words)
         command = sessions.find(words)
         if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
             return await self._on_all_masters(command, words)
-        [reply] = await self._perform(self._parts_of([words]))
+        [reply] = await self._send_parts(self._parts_of([words]))
         return reply
 
     @property
@@ -252,7 +252,7 @@ class RedisSession(Session):
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
             return await self._scan(command, words, masters)
-        replies = await self._perform([_Part(master, [command], packed_command(words)) for master in masters])
+        replies = await self._send_parts([_Part(master, [command], packed_command(words)) for master in masters])
         if name == "DBSIZE":
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
@@ -264,14 +264,14 @@ class RedisSession(Session):
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(command_word(words[1])), len(masters))
         data = packed_command([words[0], cursor, *words[2:]])
-        [(next_cursor, keys)] = await self._perform([_Part(masters[number], [command], data)])
+        [(next_cursor, keys)] = await self._send_parts([_Part(masters[number], [command], data)])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)
         return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
 
     # -- sending
 
-    async def _perform(self, parts: Sequence[_Part]) -> list[Any]:
+    async def _send_parts(self, parts: Sequence[_Part]) -> list[Any]:
         """Send the parts of a pipeline. Return the replies of all commands, or raise the first failure."""
         began_ns = monotonic_ns()
         channels = []

@@ -34,7 +34,7 @@ _ONLY_READS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 @dataclass(frozen=True, slots=True)
 class Checks:
-    """Validates one job before it starts. ``check_records`` works offline, and ``perform`` queries the server."""
+    """Validates one job before it starts. ``check_records`` works offline, and ``check_server`` queries the server."""
 
     dialect: Dialect
     catalog: SqlCatalog
@@ -63,7 +63,7 @@ class Checks:
         operations = set() if self.intent.operations >= _UNDECLARED else set(self.intent.operations)
         return operations | {"INSERT"} if self.intent.loads else operations
 
-    async def perform(self) -> None:
+    async def check_server(self) -> None:
         if self.intent.is_scenario:
             return
         await self._check()

@@ -72,7 +72,7 @@ class SqlDriver(Driver):
         data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
-        check_server=lambda driver, intent: driver.checks(intent).perform(),
+        check_server=lambda driver, intent: driver.checks(intent).check_server(),
         check_command=lambda driver, arguments: driver.check_sql(*arguments),
         scenario_calls=frozenset({"keys", "sql"}),
         own_tables=lambda driver: driver.own_tables(driver.catalog()),

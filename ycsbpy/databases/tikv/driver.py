@@ -283,7 +283,7 @@ class TikvDriver(Driver):
         try:
             value = self._codec.encode(values)
             if self._is_txn:
-                return await self._perform_one(table, _INSERT, partial(_put, key, value, ttl))
+                return await self._run_single(table, _INSERT, partial(_put, key, value, ttl))
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
         except _FAILURES as error:
             return _result_of_error(error)
@@ -294,10 +294,10 @@ class TikvDriver(Driver):
             old = await calls.get(key, to_write=True)
             return _MISSING if old is None else await self._merge(calls, key, old, values)
 
-        return await self._perform_one(table, _UPDATE, update)
+        return await self._run_single(table, _UPDATE, update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._perform_one(table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key)))
+        return await self._run_single(table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key)))
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -312,7 +312,7 @@ class TikvDriver(Driver):
                 return read
             return (await self._merge(calls, key, old, values))._replace(row=read.row)
 
-        return await self._perform_one(table, OpKind.READ_MODIFY_WRITE, modify)
+        return await self._run_single(table, OpKind.READ_MODIFY_WRITE, modify)
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
@@ -329,7 +329,7 @@ class TikvDriver(Driver):
             await calls.put_many(new)
             return _DONE
 
-        return await self._perform_one(table, OpKind.READ_MODIFY_WRITE, work)
+        return await self._run_single(table, OpKind.READ_MODIFY_WRITE, work)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         try:
@@ -343,7 +343,7 @@ class TikvDriver(Driver):
             await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
             return _DONE
 
-        return [await self._perform_one(table, OpKind.BATCH_INSERT, insert)] * len(rows)
+        return [await self._run_single(table, OpKind.BATCH_INSERT, insert)] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Update several records. Changes to the same key are applied in order."""
@@ -351,12 +351,12 @@ class TikvDriver(Driver):
         async def update(calls: Calls) -> list[Result]:
             return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
 
-        return await self._perform(table, OpKind.BATCH_UPDATE, update, len(rows))
+        return await self._run_operation(table, OpKind.BATCH_UPDATE, update, len(rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         keys = [row.key for row in rows]
         return [
-            await self._perform_one(table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys)))
+            await self._run_single(table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys)))
         ] * len(rows)
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -369,7 +369,7 @@ class TikvDriver(Driver):
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
             return modified(reads, await self._update_all(calls, existing, stored))
 
-        return await self._perform(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
+        return await self._run_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
     async def _merge(self, calls: Calls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
@@ -402,7 +402,7 @@ class TikvDriver(Driver):
 
     # -- operations
 
-    async def _perform_one(self, table: str, kind: OpKind, work: Callable[[Calls], Awaitable[Result]]) -> Result:
+    async def _run_single(self, table: str, kind: OpKind, work: Callable[[Calls], Awaitable[Result]]) -> Result:
         if not self._is_txn:
             try:
                 return await work(self._access(table, kind))
@@ -412,9 +412,9 @@ class TikvDriver(Driver):
         async def work_with_list(calls: Calls) -> list[Result]:
             return [await work(calls)]
 
-        return (await self._perform(table, kind, work_with_list, 1))[0]
+        return (await self._run_operation(table, kind, work_with_list, 1))[0]
 
-    async def _perform(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
+    async def _run_operation(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
         """Run one operation on ``count`` records, in a transaction if configured. Return a result for each record."""
         try:
             access = self._access(table, kind)
