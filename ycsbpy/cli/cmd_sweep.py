@@ -21,7 +21,7 @@ from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
-from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.progress import Silent
 from ycsbpy.report.live import live_line
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
@@ -139,8 +139,8 @@ def sweep(
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
         result = run_and_close(loop, run_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
-    if result.points and len(mistakes_among(failures)) == len(result.points):
-        raise MistakeError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
+    if result.points and len(filter_script_errors(failures)) == len(result.points):
+        raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
     echo.say(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")
     click.echo(str(result))
     raise click.exceptions.Exit(result.exit_code)

@@ -18,7 +18,7 @@ from ycsbpy.jobs.bench import run_job, verdict
 from ycsbpy.jobs.conclusion import concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
 from ycsbpy.jobs.running_job import not_written
-from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.file_names import written_line
 from ycsbpy.report.live import live_line
@@ -80,12 +80,12 @@ def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) 
         raise
 
 
-def _only_mistakes(document: Document) -> list[Problem]:
+def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
     """Return the scenario's script errors, or an empty list if the command also failed for an unrelated reason."""
-    mistakes = mistakes_among(document.headlines)
+    script_errors = filter_script_errors(document.headlines)
     consequences = (Kind.LOAD_INCOMPLETE, Kind.GAVE_UP, Kind.SHARD_MISSING, Kind.NOT_COMPARED)
     others = (one for one in document.headlines if one.exit_code and one.kind not in consequences)
-    return mistakes if all(problem in mistakes for problem in others) else []
+    return script_errors if all(problem in script_errors for problem in others) else []
 
 
 def _name_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
@@ -109,7 +109,7 @@ def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
 
 def _save_and_show(job: Job, document: Document, printer: Printer, *, shows_first: bool) -> Document:
     def show(result: Document, comparison: list[str]) -> None:
-        if _only_mistakes(result):
+        if _script_errors_if_sole_cause(result):
             printer.spoiled_result(result)
         else:
             printer.result(result)
@@ -172,11 +172,11 @@ def report(
         document = checked(document)
         is_long = sum(len(phase.windows) for phase in document.phases) > _MANY_WINDOWS
         document = _save_and_show(job, document, printer, shows_first=is_long)
-        if not (mistakes := _only_mistakes(document)):
+        if not (script_errors := _script_errors_if_sole_cause(document)):
             _name_files(job, document, printer.notify)
     _close_journal(job, document, was_printed=not output_errors)
-    if mistakes:
-        raise MistakeError(mistakes, job.config.files)
+    if script_errors:
+        raise ScriptError(script_errors, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _READER_GONE]
     problems = [not_written(f"standard output: {reason}") for reason in reasons]
     has_unprinted_problem = is_long and has_problem(document.problems, Kind.FILE_NOT_WRITTEN)

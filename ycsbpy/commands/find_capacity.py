@@ -37,7 +37,7 @@ from ycsbpy.runner.run_problems import (
     FOUND_IN_FIGURES,
     client_is_limit,
     cpu_advice,
-    mistakes_of,
+    find_script_errors,
     most_frequent,
     problems_of,
 )
@@ -399,7 +399,7 @@ class RateSearch:
     async def __call__(self, run: PhaseRunner, order: PhaseOrder) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _Steps(run, order, self._say)
-        summary = _with_mistakes(await steps.probe(self._max_rate), plan)
+        summary = _with_script_errors(await steps.probe(self._max_rate), plan)
         if _is_worthless(summary):
             return summary
         if not summary.accounting.ok:
@@ -537,13 +537,13 @@ def _shown(objectives: Sequence[Objective], limiting: int = 0) -> Objective:
     return next(each for each in (objectives[limiting], *objectives) if each.figure != "errors")
 
 
-def _with_mistakes(probe: Summary, plan: PhasePlan) -> Summary:
+def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
     """Add the script errors that the user's ``plan`` forbids to the probe's summary, replacing its warnings.
 
     The probe does not report them itself, because search phases tolerate all errors.
     """
-    if mistakes := mistakes_of(plan, probe):
-        return replace(probe, problems=worst_first((*mistakes, *(one for one in probe.problems if one.exit_code))))
+    if script_errors := find_script_errors(plan, probe):
+        return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))
     return probe
 
 

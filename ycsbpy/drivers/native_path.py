@@ -127,7 +127,7 @@ class EngineAdapter(ABC):
         """Return the counts of the scenario statements that the engine has sent so far, by operation name."""
         return {}
 
-    def is_mistake(self, error: str) -> bool:
+    def is_script_error(self, error: str) -> bool:
         """Return whether an error name from the engine indicates a bug in the scenario."""
         return False
 

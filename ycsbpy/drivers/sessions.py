@@ -52,16 +52,16 @@ _MOST_GROUPS, _MOST_STATEMENTS = 200, 25_000
 class StatementError(AccessError):
     """A scenario's statement or command has failed.
 
-    If ``is_mistake`` is true, the cause is a script error that the user must fix, so the report shows the scenario's
+    If ``is_script_error`` is true, the cause is a script error that the user must fix, so the report shows the scenario's
     source line.
     """
 
     is_autocommit_conflict = False
     """Whether a statement outside of a transaction has had a conflict, so that it can be retried alone."""
 
-    def __init__(self, outcome: int, error: str, detail: str = "", *, is_mistake: bool = False) -> None:
+    def __init__(self, outcome: int, error: str, detail: str = "", *, is_script_error: bool = False) -> None:
         super().__init__(outcome, error, detail)
-        self.is_mistake = is_mistake
+        self.is_script_error = is_script_error
         self.line: tuple[str, int] | None = None
         """The scenario's file and line number, if the traceback does not include them."""
         self.may_have_written = outcome == Outcome.UNKNOWN

@@ -21,7 +21,7 @@ from ycsbpy.experiment.folder import Folder, locked
 from ycsbpy.experiment.tables import Tables
 from ycsbpy.fleet.workers import check_scheduler, on_workers
 from ycsbpy.jobs.database import database_of
-from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Cause, Kind, make_problem
 from ycsbpy.report.capacity_curve import answer
 from ycsbpy.report.document import write_document
@@ -130,7 +130,7 @@ class _Sweep:
     def _record_failure(self, run: Run, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
         failure = make_problem(Kind.FAILED, str(error), exit_code)
-        if isinstance(error, MistakeError):
+        if isinstance(error, ScriptError):
             failure = make_problem(Kind.FAILED, error.problems[0].text, exit_code, cause=Cause.MISTAKE)
             self._may_work.discard(_source_of(run.case))
         self._folder.state.failures[run.file] = failure
@@ -154,8 +154,8 @@ class _Sweep:
         executor = on_workers(options.workers)
         executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
         document = await self._job(options.job(case.database, config), executor)
-        if mistakes := mistakes_among(document.headlines):
-            raise MistakeError(mistakes)
+        if script_errors := filter_script_errors(document.headlines):
+            raise ScriptError(script_errors)
         return document
 
     async def _load(self, job: Job) -> Document:

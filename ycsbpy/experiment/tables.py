@@ -16,7 +16,7 @@ from ycsbpy.jobs.described_job import LoadComplete, resumed_job
 from ycsbpy.jobs.existing_table import fetch_manifest, is_empty
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.report.variants import name_of
@@ -183,8 +183,8 @@ class Tables:
         records = phase_plans(job, load_first=False)[-1].count or 0
         self._say(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
         document = await self._run_job(job)
-        if mistakes := mistakes_among(document.headlines):
-            raise MistakeError(mistakes, job.config.files)
+        if script_errors := filter_script_errors(document.headlines):
+            raise ScriptError(script_errors, job.config.files)
         if (error := verdict(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 

@@ -31,7 +31,7 @@ __all__ = ["baseline_of", "check_files", "concluded", "with_advice", "with_repor
 
 _ADVICE = "Load can continue: --resume starts at the first missing record"
 _ADVICE_FOR_SCENARIO = "To go on: --resume continues the load if that is safe, or says how to start over"
-_ADVICE_AFTER_MISTAKE = (
+_SCRIPT_ERROR_ADVICE = (
     "To continue: correct the scenario first; use --resume only if the loaded records are still right, and otherwise "
     "drop them and load again"
 )
@@ -112,7 +112,7 @@ def with_advice(job: Job, document: Document) -> Document:
         return document
     advice = _ADVICE_FOR_SCENARIO if lifecycle_for(job.workload).needs_proof else _ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
-        advice = _ADVICE_AFTER_MISTAKE
+        advice = _SCRIPT_ERROR_ADVICE
     return replace(document, warnings=(*document.warnings, advice))
 
 

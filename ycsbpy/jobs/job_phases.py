@@ -20,7 +20,7 @@ from ycsbpy.jobs.ordered_load import steps_in_order
 from ycsbpy.jobs.plans import phase_plans, with_steps
 from ycsbpy.jobs.running_job import not_written
 from ycsbpy.jobs.strict_checks import save_log
-from ycsbpy.measure.mistakes import MistakeError, mistakes_among
+from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Kind, has_problem, make_problem
 from ycsbpy.measure.progress import Observers
 from ycsbpy.ops import Phase
@@ -130,9 +130,9 @@ async def _run_unmeasured(
     summary = await run_phase(
         plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, say=running.say
     )
-    if mistakes := mistakes_among(summary.problems):
+    if script_errors := filter_script_errors(summary.problems):
         if is_load:
-            raise MistakeError(mistakes, running.job.config.files)
+            raise ScriptError(script_errors, running.job.config.files)
         if not running.stop.reason:
             running.stop.request(MISTAKE)
     if running.stop.reason not in ("", INCOMPLETE_STEP):

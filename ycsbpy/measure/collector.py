@@ -52,15 +52,17 @@ class ErrorLog:
         self._counts: dict[tuple[int, int, str, bool], int] = {}
         self._examples: dict[tuple[int, int, str, bool], str] = {}
 
-    def add(self, kind: int, outcome: int, error: str, detail: str, *, is_mistake: bool) -> None:
-        key = (kind, outcome, error, is_mistake)
+    def add(self, kind: int, outcome: int, error: str, detail: str, *, is_script_error: bool) -> None:
+        key = (kind, outcome, error, is_script_error)
         self._counts[key] = self._counts.get(key, 0) + 1
         if key not in self._examples:
             self._examples[key] = detail
 
-    def put(self, kind: int, outcome: int, error: str, count: int, example: str, *, is_mistake: bool = False) -> None:
+    def put(
+        self, kind: int, outcome: int, error: str, count: int, example: str, *, is_script_error: bool = False
+    ) -> None:
         """Set the count of an error that the native engine counts."""
-        key = (kind, outcome, error, is_mistake)
+        key = (kind, outcome, error, is_script_error)
         self._counts[key] = count
         self._examples.setdefault(key, example)
 
@@ -71,9 +73,9 @@ class ErrorLog:
         """Return the errors, the most frequent first."""
         errors = []
         for key in sorted(self._counts, key=lambda key: (-self._counts[key], key)):
-            kind, outcome, error, is_mistake = key
+            kind, outcome, error, is_script_error = key
             count, example = self._counts[key], self._examples[key]
-            errors.append(ErrorCount(self._names[kind], Outcome(outcome).name, error, count, example, is_mistake))
+            errors.append(ErrorCount(self._names[kind], Outcome(outcome).name, error, count, example, is_script_error))
         return tuple(errors)
 
 

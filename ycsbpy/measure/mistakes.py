@@ -1,7 +1,7 @@
 """Distinguishes script errors (bugs in a scenario) from other failures, so that a command can stop early and show them.
 
 Detection uses only the error counts, so it works for every database and for merged results of several workers.
-``scenario/steps.py`` returns a ``MistakeResult``, which is counted as an ``ErrorCount`` with ``is_mistake``.
+``scenario/steps.py`` returns a ``ScriptErrorResult``, which is counted as an ``ErrorCount`` with ``is_mistake``.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
 __all__ = [
     "RARE_SHARE",
-    "MistakeError",
-    "MistakeResult",
+    "ScriptError",
+    "ScriptErrorResult",
     "always_failing",
-    "mistake_problems",
-    "mistakes_among",
+    "filter_script_errors",
     "rejected_statements",
+    "script_error_problems",
 ]
 
 RARE_SHARE = 0.1
@@ -43,7 +43,7 @@ _MOST_NAMED = 3
 _DUPLICATE_NUMBER = re.compile(r"Duplicate entry '\d+' for key")
 
 
-class MistakeResult(Result):
+class ScriptErrorResult(Result):
     """The result of an operation whose scenario code raised an exception, or sent a call that the server found invalid.
 
     This is a subclass because programs unpack a ``Result``, so that tuple cannot gain a field.
@@ -52,7 +52,7 @@ class MistakeResult(Result):
     __slots__ = ()
 
 
-class MistakeError(RunError):
+class ScriptError(RunError):
     """An error that shows a scenario's bugs as a compiler does: location and message, with the statement below.
 
     Source lines are looked up in ``files``, the job's input files.
@@ -77,7 +77,7 @@ def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCoun
     return names if is_load or failed >= RARE_SHARE * done else []
 
 
-def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
+def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
     """Return a problem for each named operation's most frequent script error, without duplicates."""
     problems: dict[str, Problem] = {}
     for name in names:
@@ -92,7 +92,7 @@ def mistake_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
     return list(problems.values())
 
 
-def mistakes_among(problems: Iterable[Problem]) -> list[Problem]:
+def filter_script_errors(problems: Iterable[Problem]) -> list[Problem]:
     """Return the problems that were caused by script errors."""
     return [problem for problem in problems if problem.cause == Cause.MISTAKE]
 
@@ -102,12 +102,12 @@ def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCo
 
     An error's line number is not enough, because one line can send many statements.
     """
-    mistakes = [error for error in errors if error.is_mistake]
-    statements = list(dict.fromkeys(text for error in mistakes for text in _failed_statements(calls, error)))
+    script_errors = [error for error in errors if error.is_mistake]
+    statements = list(dict.fromkeys(text for error in script_errors for text in _failed_statements(calls, error)))
     text = "".join(f"; failed statement: {printable(each, _LONGEST_LINE)}" for each in statements[:_MOST_NAMED])
     if len(statements) > _MOST_NAMED:
         text += f"; and {len(statements) - _MOST_NAMED:,} more"
-    return text + _advice(mistakes, is_load=is_load)
+    return text + _advice(script_errors, is_load=is_load)
 
 
 def _advice(errors: Iterable[ErrorCount], *, is_load: bool) -> str:

@@ -18,7 +18,7 @@ from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.mistakes import mistakes_among
+from ycsbpy.measure.mistakes import filter_script_errors
 from ycsbpy.measure.progress import Observers
 from ycsbpy.measure.recovery import COMPLETE, PD_ANSWERS, recovery_of
 from ycsbpy.ops import Outcome
@@ -46,7 +46,7 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
 
     Transaction conflicts and exceptions in a scenario's code do not count as failures here.
     """
-    if mistakes_among(summary.problems):
+    if filter_script_errors(summary.problems):
         return summary
     harmless = sum(
         count.count

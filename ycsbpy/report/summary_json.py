@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain, plain_fields
-from ycsbpy.measure.mistakes import mistakes_among
+from ycsbpy.measure.mistakes import filter_script_errors
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
@@ -60,16 +60,16 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
         windows=checked(_read_windows, data.get("windows", []), "windows"),
     )
     if any("is_mistake" not in error for error in data.get("errors", ())):
-        return _with_mistakes_marked(summary)
+        return _infer_legacy_script_errors(summary)
     return summary
 
 
-def _with_mistakes_marked(summary: Summary) -> Summary:
+def _infer_legacy_script_errors(summary: Summary) -> Summary:
     """Infer ``is_mistake`` for the errors in a report from before 0.7.0.
 
     An error is a script error if a problem with that cause quotes it, or if a scenario's operation raised it.
     """
-    quotes = [problem.text for problem in mistakes_among(summary.problems)]
+    quotes = [problem.text for problem in filter_script_errors(summary.problems)]
     errors = []
     for error in summary.errors:
         is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)

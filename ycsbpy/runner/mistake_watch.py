@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
     InFlight = Callable[[], Mapping[object, str]]
 
-__all__ = ["MistakeWatch"]
+__all__ = ["ScriptErrorWatch"]
 
 
-class MistakeWatch:
+class ScriptErrorWatch:
     """Decides when script errors justify stopping a phase. ``in_flight`` maps each running operation to its name."""
 
     def __init__(self, in_flight: InFlight, *, is_load: bool) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
-from ycsbpy.measure.mistakes import MistakeResult
+from ycsbpy.measure.mistakes import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
 from ycsbpy.runner.dispenser import Dispenser
@@ -175,6 +175,6 @@ class AnswerChecks:
             operation.kind = len(workload.kind_names) - 1
             result = Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND else result
         if result.outcome in (Outcome.FAILED, Outcome.UNKNOWN):
-            name, is_mistake = str(result.error or "unnamed"), isinstance(result, MistakeResult)
-            self._errors.add(operation.kind, result.outcome, name, str(result.detail), is_mistake=is_mistake)
+            name, is_script_error = str(result.error or "unnamed"), isinstance(result, ScriptErrorResult)
+            self._errors.add(operation.kind, result.outcome, name, str(result.detail), is_script_error=is_script_error)
         return result

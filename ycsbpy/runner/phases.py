@@ -233,7 +233,7 @@ class _PhaseRun:
         adapter = self._connected.adapter
         assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
-            self._state.errors.put(kind, outcome, name, count, example, is_mistake=adapter.is_mistake(name))
+            self._state.errors.put(kind, outcome, name, count, example, is_script_error=adapter.is_script_error(name))
         self._calls_in_engine = adapter.call_counts()
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
         self._keys = counts.keys

@@ -11,7 +11,7 @@ from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
-from ycsbpy.runner.mistake_watch import MistakeWatch
+from ycsbpy.runner.mistake_watch import ScriptErrorWatch
 from ycsbpy.runner.run_problems import (
     ENOUGH_FAILURES,
     failed_operations,
@@ -19,7 +19,7 @@ from ycsbpy.runner.run_problems import (
     misses_of_empty_table,
     missing_records,
     most_retried,
-    suspected_mistakes,
+    suspected_script_errors,
 )
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted
@@ -69,7 +69,7 @@ class Watch:
         self._stop = stop
         self._observer = observer
         self._told: set[str] = set()
-        self._mistakes = MistakeWatch(in_flight, is_load=plan.phase == Phase.LOAD)
+        self._script_errors = ScriptErrorWatch(in_flight, is_load=plan.phase == Phase.LOAD)
         self._stores = _Stores(observer)
         self._probe = None if unreachable is None else _Probe(unreachable)
         self._began_ns = self._good_ns = self._looked_ns = now_ns
@@ -96,9 +96,9 @@ class Watch:
             self._stop_once(MISSING_RECORDS)
         elif ended.done >= ENOUGH:
             self._tell_once(missing_records(self._plan, by_kind, so_far=True))
-        if failing := suspected_mistakes(self._plan, by_kind, errors):
+        if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
-            if self._mistakes.is_certain(failures, begun, FEW_FAILURES if is_late else ENOUGH_FAILURES):
+            if self._script_errors.is_certain(failures, begun, FEW_FAILURES if is_late else ENOUGH_FAILURES):
                 self._stop_once(MISTAKE)
         else:
             self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))

@@ -17,7 +17,7 @@ from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import WAITING_SHARE
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
-from ycsbpy.measure.mistakes import always_failing, mistake_problems, mistakes_among, rejected_statements
+from ycsbpy.measure.mistakes import always_failing, filter_script_errors, rejected_statements, script_error_problems
 from ycsbpy.measure.problems import (
     EVENT_KINDS,
     Cause,
@@ -56,15 +56,15 @@ __all__ = [
     "commonest_error",
     "cpu_advice",
     "failed_operations",
+    "find_script_errors",
     "give_up_seconds",
     "misses_of_empty_table",
     "missing_records",
-    "mistakes_of",
     "most_frequent",
     "most_retried",
     "problems_of",
     "started_late",
-    "suspected_mistakes",
+    "suspected_script_errors",
     "target_missed",
     "with_diagnosis",
     "without_more_clients",
@@ -123,9 +123,9 @@ BUSY_SHARE = 0.9
 
 def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
-    if mistakes := mistakes_of(plan, summary):  # script errors invalidate the metrics
+    if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
-        return worst_first([*mistakes, *filter(None, others)])
+        return worst_first([*script_errors, *filter(None, others)])
     silence, missed = no_answers(summary), _find_missed_target(summary, seen)
     if silence is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
         silence = None
@@ -144,21 +144,23 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
     return worst_first([*(problem for problem in problems if problem is not None), *seen])
 
 
-def suspected_mistakes(plan: PhasePlan, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]) -> list[str]:
+def suspected_script_errors(
+    plan: PhasePlan, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]
+) -> list[str]:
     """Return the operations that have always failed with a script error so far, unless the user allows errors."""
     if plan.allowed_errors.count or plan.allowed_errors.percent:
         return []
     return always_failing(by_kind, errors, is_load=plan.phase == Phase.LOAD)
 
 
-def mistakes_of(plan: PhasePlan, summary: Summary) -> list[Problem]:
+def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
     """Return the script errors that invalidate a finished phase, as problems."""
-    names = suspected_mistakes(plan, summary.by_kind, summary.errors)
+    names = suspected_script_errors(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
-        return mistake_problems(summary, names or summary.by_kind)
+        return script_error_problems(summary, names or summary.by_kind)
     is_enough = sum(summary.by_kind[name].done for name in names) >= ENOUGH_FAILURES
     is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
-    return mistake_problems(summary, names) if is_certain else []
+    return script_error_problems(summary, names) if is_certain else []
 
 
 def _reported(summary: Summary) -> Accounting:
@@ -365,7 +367,7 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
 
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     """Add the diagnosis to a summary, and use it to refine the reasons for a stall or a missed target."""
-    if mistakes_among(summary.problems):
+    if filter_script_errors(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
     if events := _events(diagnosed):

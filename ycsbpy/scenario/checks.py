@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.long_work import telling_time
-from ycsbpy.scenario.db import Db, database_failure, is_mistake
+from ycsbpy.scenario.db import Db, database_failure, is_script_error
 from ycsbpy.scenario.steps import exception_text, with_parameters
 from ycsbpy.scenario.unmeasured import call_with, unmeasured_db
 
@@ -45,7 +45,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
             break
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
-            if (failure := database_failure(db)) and not is_mistake(db):
+            if (failure := database_failure(db)) and not is_script_error(db):
                 errors.append(ClusterError(f"{name} could not read the data: {failure.detail or failure.error}"))
             elif isinstance(error, AssertionError):
                 errors.append(DataIntegrityError(f"{name} does not hold: {exception_text(step, error)}"))

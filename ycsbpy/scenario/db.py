@@ -33,7 +33,7 @@ __all__ = [
     "check_calls",
     "database_failure",
     "ends_as_expected",
-    "is_mistake",
+    "is_script_error",
 ]
 
 Answer = TypeVar("Answer")
@@ -364,9 +364,9 @@ def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 
-def is_mistake(db: Db, error: AccessError | None = None) -> bool:
+def is_script_error(db: Db, error: AccessError | None = None) -> bool:
     """Whether the operation failed on an invalid statement or command, which the user must fix."""
-    return bool(getattr(error or db._failure, "is_mistake", False))
+    return bool(getattr(error or db._failure, "is_script_error", False))
 
 
 def _check_new_event(event: object, others: int) -> None:

@@ -106,6 +106,6 @@ class RepeatingDb(Db):
 
     def _refuse(self, error: str, reason: str) -> NoReturn:
         """Reject a non-idempotent call. The record fails even if the load step catches the exception."""
-        refusal = StatementError(Outcome.FAILED, error, reason, is_mistake=True)
+        refusal = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
         self._failure = self._failure or refusal
         raise refusal

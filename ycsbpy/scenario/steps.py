@@ -13,12 +13,12 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import Sessions, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
-from ycsbpy.measure.mistakes import MistakeResult
+from ycsbpy.measure.mistakes import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CLIENT
 from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
 from ycsbpy.scenario.client_count import ALL_CLIENTS
-from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_mistake
+from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_script_error
 from ycsbpy.scenario.definition import checked_tables
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
 from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
@@ -146,15 +146,15 @@ class Performer(StepCall):
         failure = database_failure(db, of_transaction)
         if failure is None:
             return result_of_exception(self._step, error)
-        if is_mistake(db, of_transaction):
+        if is_script_error(db, of_transaction):
             detail = exception_text(self._step, of_transaction or db._failure or error)  # noqa: SLF001
-            return MistakeResult(failure.outcome, error=failure.error, detail=detail)
+            return ScriptErrorResult(failure.outcome, error=failure.error, detail=detail)
         return failure
 
 
 def result_of_exception(step: Step, error: BaseException) -> Result:
     """Return a script-error result for an exception raised by the scenario's code."""
-    return MistakeResult(Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(step, error))
+    return ScriptErrorResult(Outcome.FAILED, error=f"raised_{type(error).__name__}", detail=exception_text(step, error))
 
 
 def exception_text(step: Step, error: BaseException) -> str:

@@ -14,7 +14,7 @@ from ycsbpy.drivers.sessions import CANNOT_WRITE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
-from ycsbpy.scenario.db import Db, Table, check_calls, database_failure, is_mistake
+from ycsbpy.scenario.db import Db, Table, check_calls, database_failure, is_script_error
 from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arg
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
-        if (failure := database_failure(db)) and not is_mistake(db):
+        if (failure := database_failure(db)) and not is_script_error(db):
             raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
         raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
 

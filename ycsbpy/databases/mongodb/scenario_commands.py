@@ -172,8 +172,8 @@ def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool
     outcome = Outcome.UNKNOWN if command.changes_many else result.outcome
     if in_transaction or command.effect is Effect.READS or code in _NOT_UNDERSTOOD:
         outcome = Outcome.FAILED
-    is_mistake = code not in _OF_THE_MOMENT and code not in _CONFLICTS
-    return StatementError(outcome, result.error, result.detail, is_mistake=is_mistake)
+    is_script_error = code not in _OF_THE_MOMENT and code not in _CONFLICTS
+    return StatementError(outcome, result.error, result.detail, is_script_error=is_script_error)
 
 
 def error_in_answer(command: Command, answer: Document, *, in_transaction: bool) -> StatementError | None:
@@ -186,7 +186,9 @@ def error_in_answer(command: Command, answer: Document, *, in_transaction: bool)
         others = (error_of(command, other, in_transaction=False) for other in errors[1:])
         if in_transaction or not (answer.get("n") or any(other.may_have_written for other in others)):
             return error
-        return StatementError(Outcome.UNKNOWN, error.result.error, error.result.detail, is_mistake=error.is_mistake)
+        return StatementError(
+            Outcome.UNKNOWN, error.result.error, error.result.detail, is_script_error=error.is_script_error
+        )
     if "writeConcernError" in answer:
         result = failure(answer["writeConcernError"])
         return StatementError(Outcome.UNKNOWN, result.error, result.detail)

@@ -218,9 +218,9 @@ class _MongoSession(Session):
             return error_of(command, error.details or {}, in_transaction=self.is_transaction)
         except InvalidBSON as error:
             outcome = Outcome.FAILED if command.effect is Effect.READS or self.is_transaction else Outcome.UNKNOWN
-            return StatementError(outcome, "bad_reply", one_line(error), is_mistake=True)
+            return StatementError(outcome, "bad_reply", one_line(error), is_script_error=True)
         except (InvalidDocument, InvalidName, OverflowError, TypeError, ValueError) as error:
-            return StatementError(Outcome.FAILED, "bad_document", one_line(error)[:200], is_mistake=True)
+            return StatementError(Outcome.FAILED, "bad_document", one_line(error)[:200], is_script_error=True)
         for field in ("$clusterTime", "operationTime"):
             answer.pop(field, None)
         if problem := error_in_answer(command, answer, in_transaction=self.is_transaction):
@@ -385,7 +385,7 @@ async def _all_documents(
         if size > _RESULT_BYTES:
             await cursor.close()
             problem = f"the result has more than {_RESULT_BYTES >> 20} MiB; give it a limit"
-            return StatementError(Outcome.FAILED, "result_too_large", problem, is_mistake=True)
+            return StatementError(Outcome.FAILED, "result_too_large", problem, is_script_error=True)
         documents.append(bson.decode(document.raw, database.codec_options))
     counts.keys_found += len(documents)
     counts.keys_absent += not documents

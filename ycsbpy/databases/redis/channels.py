@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["Lane", "failure_of"]
 
 
-_MISTAKES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
+_SCRIPT_ERROR_CODES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
 _WRONG_WORDS = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
 _OF_PROXY = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
 """Matches the ``ERR`` replies with which a proxy reports that it lost the server's response."""
@@ -92,7 +92,7 @@ class _Channels(Connector[RedisChannel]):
 
     def lost(self, error: str, detail: str, was_sent: bool, /) -> StatementError:
         outcome = Outcome.UNKNOWN if was_sent else Outcome.FAILED
-        return StatementError(outcome, error, safe_text(detail), is_mistake=error == "result_too_large")
+        return StatementError(outcome, error, safe_text(detail), is_script_error=error == "result_too_large")
 
 
 def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
@@ -102,15 +102,17 @@ def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> S
     """
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome
-        return StatementError(outcome, error.result.error, error.result.detail, is_mistake=error.is_mistake)
+        return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
     result, text = refusal(error), one_line(error)
     assert result is not None
-    outcome, is_mistake = result.outcome, result.error in _MISTAKES
+    outcome, is_script_error = result.outcome, result.error in _SCRIPT_ERROR_CODES
     if info.is_script:
         outcome = Outcome.FAILED if _BEFORE_ANY_WRITE.match(text) else Outcome.UNKNOWN
     elif outcome is Outcome.UNKNOWN:
-        is_mistake = bool(_WRONG_WORDS.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
-        outcome = Outcome.FAILED if is_mistake else Outcome.UNKNOWN
+        is_script_error = bool(_WRONG_WORDS.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
+        outcome = Outcome.FAILED if is_script_error else Outcome.UNKNOWN
     hint = f" ({_HINTS[result.error]})" if result.error in _HINTS else ""
     detail = f"{info.name}: {text}{hint}"
-    return StatementError(Outcome.FAILED if info.only_reads else outcome, result.error, detail, is_mistake=is_mistake)
+    return StatementError(
+        Outcome.FAILED if info.only_reads else outcome, result.error, detail, is_script_error=is_script_error
+    )

@@ -43,7 +43,7 @@ _CONFLICTS = {
     **dict.fromkeys(("1020", "8002", "8022", "9007"), WRITE_CONFLICT),
 }
 """The conflict error name for each PostgreSQL SQLSTATE, and for each MySQL, MariaDB or TiDB error number."""
-_MISTAKES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
+_SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
 """The SQLSTATE classes for invalid statements and constraint violations. Such a statement has changed nothing."""
 _WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
@@ -164,12 +164,12 @@ class Channels(Connector[SqlChannel]):
             error.is_autocommit_conflict = autocommit_effect in (Effect.READS, Effect.WRITES)
             return error
         is_failed_query = autocommit_effect == Effect.READS and sqlstate != _AMBIGUOUS_RESULT
-        is_mistake = sqlstate.startswith(_MISTAKES) or code.startswith(_WRONG_ARGUMENTS)
-        outcome = Outcome.FAILED if is_reversible or is_mistake or is_failed_query else result.outcome
+        is_script_error = sqlstate.startswith(_SCRIPT_ERROR_SQLSTATES) or code.startswith(_WRONG_ARGUMENTS)
+        outcome = Outcome.FAILED if is_reversible or is_script_error or is_failed_query else result.outcome
         advice = _ADVICE_TO_CAST if text.startswith(_WRONG_INFERENCES) else ""
         if _MISPLACED_LIST.fullmatch(text):
             advice = f"; {ADVICE_ON_LISTS}"
-        return StatementError(outcome, result.error, result.detail + advice, is_mistake=is_mistake)
+        return StatementError(outcome, result.error, result.detail + advice, is_script_error=is_script_error)
 
     def refused_midway(self, error: StatementError, statement: bytes, was_in_transaction: bool, /) -> StatementError:
         """Build the exception for a statement with unknown effects that failed during execution.
@@ -185,7 +185,7 @@ class Channels(Connector[SqlChannel]):
             outcome = Outcome.UNKNOWN if syntax.is_mysql and not error.is_conflict else Outcome.FAILED
         else:
             outcome = Outcome.UNKNOWN if calls_procedure(text, syntax) else error.result.outcome
-        return StatementError(outcome, error.result.error, error.result.detail, is_mistake=error.is_mistake)
+        return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
 
     def displaced(self, server: str, count: int, /) -> None:
         """Log that ``count`` prepared statements were evicted from a full cache."""
@@ -197,8 +197,8 @@ class Channels(Connector[SqlChannel]):
     def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
         """Build the exception for a statement whose connection was lost or closed."""
         outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN
-        return StatementError(outcome, error, safe_text(detail), is_mistake=error == "result_too_large")
+        return StatementError(outcome, error, safe_text(detail), is_script_error=error == "result_too_large")
 
     def outside_of_transaction(self) -> StatementError:
         detail = "a statement has ended the transaction early; leave that to ycsbpy, and change no schema in it"
-        return StatementError(Outcome.FAILED, "transaction_ended", detail, is_mistake=True)
+        return StatementError(Outcome.FAILED, "transaction_ended", detail, is_script_error=True)

@@ -51,7 +51,7 @@ class StatementAdapter(ServerAdapter):
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
         self._failure_without_rows = work.failure_without_rows or Result(Outcome.OK)
-        self._mistakes = {self._failure_without_rows.error}
+        self._script_errors = {self._failure_without_rows.error}
         self._logged_evictions = 0
 
     def record_form(self) -> RecordForm:
@@ -94,13 +94,13 @@ class StatementAdapter(ServerAdapter):
         error = self._channels.error_of(code, message, self._effect, is_reversible=False)
         if error is None:
             return None
-        if not error.is_mistake:
+        if not error.is_script_error:
             return error.result
-        self._mistakes.add(error.result.error)
+        self._script_errors.add(error.result.error)
         return error.result._replace(detail=f"{self._work.place}: {error.result.detail}")
 
-    def is_mistake(self, error: str) -> bool:
-        return error in self._mistakes
+    def is_script_error(self, error: str) -> bool:
+        return error in self._script_errors
 
     def call_counts(self) -> Mapping[str, CallCounts]:
         counted = self.connections.engine.statement_counts()

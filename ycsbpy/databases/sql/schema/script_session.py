@@ -110,7 +110,7 @@ class ScriptSession(SqlSession):
         except StatementError as error:
             detail = f"line {statement.step.line} of the script: {error.result.detail}"
             outcome, name = error.result.outcome, error.result.error
-            raise StatementError(outcome, name, detail, is_mistake=error.is_mistake) from None
+            raise StatementError(outcome, name, detail, is_script_error=error.is_script_error) from None
 
     def _for_pooler(self, steps: Sequence[Step]) -> Sequence[Step]:
         """Behind a pooler, wrap a script that changes settings in one transaction, which resets them at its end.
@@ -192,7 +192,7 @@ async def _send(
     except StatementError as error:
         result, channel = error.result, session._channel
         exists = result.error in _EXISTS or any(words in result.detail for words in _EXISTS_BY_TEXT)
-        is_certain = exists or error.is_mistake or (result.outcome is Outcome.FAILED and channel is not None)
+        is_certain = exists or error.is_script_error or (result.outcome is Outcome.FAILED and channel is not None)
         guard.failed(statement, is_certain=is_certain, is_script=is_script)
         is_in_transaction = channel is not None and channel.is_in_transaction
         may_pass = exists and may_be_repeated and not is_in_transaction and _DEFINITION.match(text)
