@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from phasekit import OK, SECOND, Numbered, Scripted
 
-from ycsbpy.commands.find_capacity import RateSearch, capacity_search, check_objectives, search_job
+from ycsbpy.commands.find_capacity import RateSearch, capacity_search, search_job, validate_slos
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
@@ -261,7 +261,7 @@ def test_an_interruption_before_the_limit_was_narrowed_down() -> None:
 )
 def test_objectives_that_do_not_suit_a_search(texts: list[str]) -> None:
     with pytest.raises(UsageError, match="--slo"):
-        check_objectives([Objective.parse(text) for text in texts])
+        validate_slos([Objective.parse(text) for text in texts])
 
 
 @pytest.mark.parametrize(("most", "limit"), [(30, Limit.MAX_RATE), (55, Limit.CLUSTER)])

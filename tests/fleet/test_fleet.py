@@ -203,14 +203,14 @@ def test_a_late_tick_gets_no_short_window_of_its_own():
 
 def test_objectives_are_judged_for_all_workers_together():
     """And end the run if they are missed for too long."""
-    members, live, order = two_workers(objectives=(Objective.parse("rate>=4"),), abort_after=2)
+    members, live, order = two_workers(slos=(Objective.parse("rate>=4"),), abort_after=2)
     for second, reads in enumerate(([5, 6], [5], [5]), 1):
         assert not order.stop.reason
         for member in members:
             live.add(member, tick(second * SECOND, READ=reads))
         look(live)
     assert order.stop.reason == MISSED_OBJECTIVE
-    assert live.objectives.problem is not None
+    assert live.slos.problem is not None
 
 
 def crew_of(count, now_s=lambda: 0, **properties):

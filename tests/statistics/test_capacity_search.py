@@ -95,7 +95,7 @@ def test_the_result_was_held_for_half_a_minute() -> None:
 
 def test_follows_the_objective_that_is_missed_first() -> None:
     answer = search_on(lambda rate, _: [*steep(20_000)(rate, 0), *steep(15_000, 0.001)(rate, 0)], shares=(0.01, 0.001))
-    assert answer.objective == 1
+    assert answer.slo_index == 1
     assert abs(answer.rate / 15_000 - 1) < 0.03
 
 

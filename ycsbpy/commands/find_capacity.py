@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.capacity_search import Answer, Step
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RateSearch", "capacity_job", "capacity_search", "check_objectives", "search_job"]
+__all__ = ["RateSearch", "capacity_job", "capacity_search", "search_job", "validate_slos"]
 
 _PROBE_SECONDS = 2
 _SPARE = 4
@@ -113,7 +113,7 @@ def search_job(
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random
     job = Job.of("run", database, config, driver=driver, workload=workload, paced=True)
-    check_objectives(job.objectives)
+    validate_slos(job.slos)
     return job
 
 
@@ -131,8 +131,8 @@ def capacity_search(
     async def search(
         job: Job, *, observer: Observer | None = None, say: Say = lambda _: None, stop: StopSignal | None = None
     ) -> Document:
-        measurement = RateSearch(check_objectives(job.objectives), minutes * 60, say, max_rate)
-        job = replace(job, objectives=(), search=measurement)
+        measurement = RateSearch(validate_slos(job.slos), minutes * 60, say, max_rate)
+        job = replace(job, slos=(), search=measurement)
         document = await (executor or run_job_async)(job, observer=observer, say=say, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:
@@ -153,20 +153,20 @@ def _without_result(document: Document) -> Document:
     return replace(document, phases=(), problems=problems)
 
 
-def check_objectives(objectives: Sequence[Objective]) -> tuple[Objective, ...]:
+def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
     """Return the latency and error SLOs. Raises ``UsageError`` if they are unsuitable for a capacity search.
 
     A throughput SLO is redundant, because the target rate is reached whenever no operations are late.
     """
-    limits = tuple(objective for objective in objectives if objective.figure != "rate")
-    for objective in limits:
-        if not objective.allowed:
+    limits = tuple(slo for slo in slos if slo.figure != "rate")
+    for slo in limits:
+        if not slo.allowed:
             reason = "a search needs a percentile of the latency, or errors above 0%"
-            raise UsageError(f"{objective}: {reason}; write for example --slo 'p99.9 < 20ms'")
-        if objective.figure != "errors" and objective.limit > _LONGEST_LIMIT_NS:
+            raise UsageError(f"{slo}: {reason}; write for example --slo 'p99.9 < 20ms'")
+        if slo.figure != "errors" and slo.limit > _LONGEST_LIMIT_NS:
             reason = "a search tests each rate for too few seconds to find limits above 1s"
-            raise UsageError(f"{objective}: {reason}; write for example --slo '{objective.name} < 1s'")
-    if all(objective.figure == "errors" for objective in limits):
+            raise UsageError(f"{slo}: {reason}; write for example --slo '{slo.name} < 1s'")
+    if all(slo.figure == "errors" for slo in limits):
         raise UsageError("capacity needs a limit for the latency; write for example --slo 'READ.p99 < 5ms'")
     return limits
 
@@ -198,51 +198,51 @@ class _Counted:
         """Return latency percentiles for one kind of operation. They are 0 if no operation succeeded."""
         return percentiles(self.latencies(kind), sorted({*ranks}))
 
-    def latency(self, objective: Objective) -> int:
+    def latency(self, slo: Objective) -> int:
         """Return the measured latency at the SLO's percentile, in nanoseconds."""
-        rank = float(objective.figure[1:])
-        return self.percentiles(objective.kind, [rank])[rank]
+        rank = float(slo.figure[1:])
+        return self.percentiles(slo.kind, [rank])[rank]
 
-    def missed(self, objectives: Sequence[Objective]) -> dict[Objective, Late]:
+    def missed(self, slos: Sequence[Objective]) -> dict[Objective, Late]:
         """Return the SLOs that this step missed, with their violation counts."""
-        pairs = zip(objectives, self.late, strict=True)
-        return {objective: late for objective, late in pairs if late.late > (objective.allowed or 0) * late.total}
+        pairs = zip(slos, self.late, strict=True)
+        return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
-    def reason(self, objectives: Sequence[Objective], shown: Objective) -> str:
+    def reason(self, slos: Sequence[Objective], shown: Objective) -> str:
         """Explain why the step missed its SLOs. Return "" if it met them, or if the displayed latency makes it
         obvious."""
         reasons = []
-        for objective, (late, total) in self.missed(objectives).items():
-            count = f"{late:,} of {total:,} {'operations' if objective.kind == TOTAL else objective.kind}"
-            if objective.figure == "errors":
+        for slo, (late, total) in self.missed(slos).items():
+            count = f"{late:,} of {total:,} {'operations' if slo.kind == TOTAL else slo.kind}"
+            if slo.figure == "errors":
                 reasons.append(f"{count} failed")
-            elif duration(max(self.latency(objective), objective.limit)) == duration(objective.limit):
-                failed = total - self.latencies(objective.kind).total
-                reasons.append(f"{count} {'failed or ' * bool(failed)}took over {duration(objective.limit)}")
-            elif objective == shown:
+            elif duration(max(self.latency(slo), slo.limit)) == duration(slo.limit):
+                failed = total - self.latencies(slo.kind).total
+                reasons.append(f"{count} {'failed or ' * bool(failed)}took over {duration(slo.limit)}")
+            elif slo == shown:
                 return ""
             else:
-                reasons.append(f"{objective.name} was {duration(self.latency(objective))}")
+                reasons.append(f"{slo.name} was {duration(self.latency(slo))}")
         return reasons[0] if reasons else ""
 
 
-def _late(objectives: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
+def _late(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
     """Count the operations that violate each SLO.
 
     Failed operations also count against latency SLOs, unless an error SLO covers them.
     """
-    limited = {objective.kind for objective in objectives if objective.figure == "errors"}
-    return [objective.late(series, with_failed=limited.isdisjoint((TOTAL, objective.kind))) for objective in objectives]
+    limited = {slo.kind for slo in slos if slo.figure == "errors"}
+    return [slo.late(series, with_failed=limited.isdisjoint((TOTAL, slo.kind))) for slo in slos]
 
 
 class _StepCounter(Silent):
     """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
 
-    def __init__(self, step: Step, search: CapacitySearch, objectives: Sequence[Objective]) -> None:
-        self.counted = _Counted(step.rate, [Late(0, 0)] * len(objectives))
+    def __init__(self, step: Step, search: CapacitySearch, slos: Sequence[Objective]) -> None:
+        self.counted = _Counted(step.rate, [Late(0, 0)] * len(slos))
         self.stop = StopSignal()
         self._begin_ns = step.settle * NS_PER_SECOND
-        self._search, self._objectives = search, objectives
+        self._search, self._slos = search, slos
 
     def begin(self, started_wall_ns: int) -> None:
         """Do nothing: the counter does not need the phase's start time."""
@@ -255,7 +255,7 @@ class _StepCounter(Silent):
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
         is_whole = end_ns - start_ns > NS_PER_SECOND // 2
-        late = _late(self._objectives, series)
+        late = _late(self._slos, series)
         self.counted.add(late, int(is_whole), series)
         self.counted.inner = added((self.counted.inner, inner))
         if not is_whole and not any(part.late for part in late):
@@ -385,12 +385,10 @@ class _Steps:
 class RateSearch:
     """Runs a capacity search within a job. Calling it returns the summary of the step closest to the rate found."""
 
-    def __init__(
-        self, objectives: Sequence[Objective], seconds: float, say: Say, max_rate: float | None = None
-    ) -> None:
+    def __init__(self, slos: Sequence[Objective], seconds: float, say: Say, max_rate: float | None = None) -> None:
         self.capacity: Capacity | None = None
         self.problems: tuple[Problem, ...] = ()
-        self._objectives = objectives
+        self._slos = slos
         self._seconds = seconds
         self._say = say
         self._max_rate = max_rate
@@ -405,15 +403,15 @@ class RateSearch:
         if not summary.accounting.ok:
             self.problems = (_nothing_succeeded(summary),)
             return summary
-        for objective in self._objectives:
-            if not objective.late(summary.series).total:
-                raise UsageError(objective.judge(summary).text)
-        shares = [objective.allowed or 0.0 for objective in self._objectives]
+        for slo in self._slos:
+            if not slo.late(summary.series).total:
+                raise UsageError(slo.judge(summary).text)
+        shares = [slo.allowed or 0.0 for slo in self._slos]
         first_rate = float(f"{summary.throughput / 10:.2g}")
         search = CapacitySearch(shares, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
         limit, client_rate = Limit.CLUSTER, 0.0
         while limit is Limit.CLUSTER and (step := search.next_step()) is not None:
-            counter = _StepCounter(step, search, self._objectives)
+            counter = _StepCounter(step, search, self._slos)
             summary = await steps.run(step, counter)
             if stop.reason:
                 limit = Limit.INTERRUPT
@@ -445,7 +443,7 @@ class RateSearch:
         known = step.diagnosis
         if known is None or not known.breakdowns:
             return known
-        judged = replace(step, objectives=tuple(objective.judge(step) for objective in self._objectives))
+        judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
         return diagnose_again(judged, known)
 
     def _lowest_missed(self, rate: float) -> Summary | None:
@@ -454,12 +452,12 @@ class RateSearch:
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
     def _is_met(self, step: _Counted) -> bool:
-        return not step.missed(self._objectives)
+        return not step.missed(self._slos)
 
     def _line(self, step: _Counted) -> str:
         """Format a step's progress line: its rate, its latency, and whether it met the SLOs."""
-        shown = _shown(self._objectives)
-        reason = step.reason(self._objectives, shown)
+        shown = _shown(self._slos)
+        reason = step.reason(self._slos, shown)
         result = "met" if self._is_met(step) else "missed" + f": {reason}" * bool(reason)
         return f"{step.rate:>11,.0f} ops/s   {shown.figure} {duration(step.latency(shown)):>6}   {result}"
 
@@ -468,23 +466,23 @@ class RateSearch:
             limit = Limit.TOO_STRICT
         elif answer.ending is Ending.AT_MOST:
             limit = Limit.MAX_RATE
-        objective = self._objectives[answer.objective]
+        slo = self._slos[answer.slo_index]
         return Capacity(
             rate=answer.rate,
             low=answer.low,
             high=None if math.isinf(answer.high) else answer.high,
             limit=limit,
-            objectives=tuple(map(str, self._objectives)),
-            objective=str(objective),
-            kind=_shown(self._objectives, answer.objective).kind,
-            points=self._points(answer.objective, nearest),
+            objectives=tuple(map(str, self._slos)),
+            objective=str(slo),
+            kind=_shown(self._slos, answer.slo_index).kind,
+            points=self._points(answer.slo_index, nearest),
             held=answer.ending in (Ending.HELD, Ending.AT_MOST),
             stalls=answer.stalls,
             clients=clients,
             client_rate=client_rate,
         )
 
-    def _points(self, objective: int, nearest: _Counted) -> tuple[CapacityPoint, ...]:
+    def _points(self, slo: int, nearest: _Counted) -> tuple[CapacityPoint, ...]:
         """Build the points of the latency-versus-rate curve, sorted by rate.
 
         Steps with nearly the same rate and the same outcome are merged. The ``nearest`` step alone defines its point,
@@ -494,21 +492,21 @@ class RateSearch:
         for step, _ in sorted(self._done, key=lambda done: done[0].rate):
             is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE
             if not is_same or self._is_met(step) != self._is_met(joined[-1]):
-                joined.append(_Counted(step.rate, [Late(0, 0)] * len(self._objectives)))
+                joined.append(_Counted(step.rate, [Late(0, 0)] * len(self._slos)))
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
                 joined[-1].add(step.late, step.seconds, step.series)
-        shown = _shown(self._objectives, objective)
-        ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._objectives if each.figure != "errors")]
+        shown = _shown(self._slos, slo)
+        ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._slos if each.figure != "errors")]
         return tuple(
             CapacityPoint(
                 each.rate,
                 each.seconds,
                 self._is_met(each),
-                each.late[objective].late / max(1, each.late[objective].total),
+                each.late[slo].late / max(1, each.late[slo].total),
                 each.percentiles(shown.kind, ranks),
-                each.reason(self._objectives, shown),
+                each.reason(self._slos, shown),
             )
             for each in joined
         )
@@ -526,15 +524,15 @@ class RateSearch:
                 lag_s = counters.lag_s + step.settling.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
             summary = replace(summary, diagnosis=diagnose_again(summary, known))
-        if any(objective.figure == "errors" for objective in self._objectives):
+        if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
         seen = [problem for problem in whole.problems if problem.kind not in FOUND_IN_FIGURES]
         return replace(summary, problems=problems_of(plan, summary, seen))
 
 
-def _shown(objectives: Sequence[Objective], limiting: int = 0) -> Objective:
+def _shown(slos: Sequence[Objective], limiting: int = 0) -> Objective:
     """Return the latency SLO to display: the limiting one, else the first. Matches ``Capacity.shown_objective``."""
-    return next(each for each in (objectives[limiting], *objectives) if each.figure != "errors")
+    return next(each for each in (slos[limiting], *slos) if each.figure != "errors")
 
 
 def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:

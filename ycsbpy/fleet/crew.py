@@ -96,7 +96,7 @@ class WorkerPool:
             self._result = document
         if not document.phases:
             raise Interrupted("interrupted before the first operation")
-        if (missed := self._live.objectives.problem) is not None:
+        if (missed := self._live.slos.problem) is not None:
             self._running.problems.append(missed)
         return document.phases[-1]
 
@@ -328,4 +328,4 @@ def _send(worker: WorkerState, message: messages.ToWorker) -> None:
 
 def _share_of(plan: PhasePlan, shard: Shard) -> PhasePlan:
     """Return the phase plan for one shard. It has no SLOs, because only the parent evaluates them."""
-    return replace(plan, shard=shard, clients=shard.share(plan.clients), all_clients=plan.clients, objectives=())
+    return replace(plan, shard=shard, clients=shard.share(plan.clients), all_clients=plan.clients, slos=())

@@ -17,7 +17,7 @@ from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.window_index import index_of
 from ycsbpy.measure.windows import Window, WindowLog, added
-from ycsbpy.runner.live_objectives import LiveObjectives
+from ycsbpy.runner.live_objectives import SloMonitor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -42,7 +42,7 @@ class Live:
     """
 
     def __init__(self, order: PhaseOrder, workers: Sequence[WorkerState]) -> None:
-        self.objectives = LiveObjectives(order.plan, order.stop, lambda _: self._target)
+        self.slos = SloMonitor(order.plan, order.stop, lambda _: self._target)
         self.windows = WindowLog()
         """The per-second timeline of the measured phase. Only the parent keeps it."""
         self._order = order
@@ -116,9 +116,9 @@ class Live:
         progress = replace(progress, records_in_window=self._window_records.take(records_by_kind))
         self._target = progress.target
         with_sum = with_total(series)
-        for sink in (*self._order.sinks.windows, self.objectives):
+        for sink in (*self._order.sinks.windows, self.slos):
             sink.window(start_ns, end_ns, with_sum, inner)
-        window, verdicts = window_of(start_ns, end_ns, series, stores), self.objectives.verdicts
+        window, verdicts = window_of(start_ns, end_ns, series, stores), self.slos.verdicts
         self.windows.append(window)
         index_of(self.windows)
         self._order.observer.progress(

@@ -147,7 +147,7 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: Wi
         merged = replace(merged, targets=tuple((at, rate * len(documents)) for at, rate in points))
     if target := float(document.everything["target"]):
         merged = replace(merged, target=target)  # the sum of the parts has rounding errors
-    merged = replace(merged, objectives=tuple(one.judge(merged) for one in _objectives(document)))
+    merged = replace(merged, objectives=tuple(one.judge(merged) for one in _parse_slos(document)))
     is_wanted = document.everything.get("diagnosis") == "true" and any(
         "pd" in one.cluster for one in documents.values()
     )
@@ -176,7 +176,7 @@ def _later(part: Summary, origin_ns: int) -> Sequence[Window]:
     )
 
 
-def _objectives(document: Document) -> Iterable[Objective]:
+def _parse_slos(document: Document) -> Iterable[Objective]:
     return map(Objective.parse, filter(None, document.everything.get("slo", "").split(",")))
 
 

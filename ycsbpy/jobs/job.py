@@ -16,7 +16,7 @@ from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import check_history_settings
 from ycsbpy.jobs.journal import Journal
-from ycsbpy.measure.objectives import Objective, for_operations, objectives_of
+from ycsbpy.measure.objectives import Objective, for_operations, parse_slos
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
@@ -89,7 +89,7 @@ class Job:
     driver: DriverBase | None = None
     outputs: OutputSettings = field(default_factory=OutputSettings)
     warnings: tuple[str, ...] = ()
-    objectives: tuple[Objective, ...] = ()
+    slos: tuple[Objective, ...] = ()
     existing_data: bool = False
     phase_runner: PhaseRunner = run_here
     """The function that runs each measured phase, in this process or on workers."""
@@ -129,8 +129,8 @@ class Job:
             config = check_history_settings(config)
         if isinstance(config, ConfigWithWorkload):
             config = config.for_command(command)
-        objectives = objectives_of(config)
-        if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in objectives):
+        slos = parse_slos(config)
+        if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in slos):
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
         settings = RunSettings.from_config(config, command, paced=paced)
         if settings.threadcount < settings.shard.count:
@@ -146,7 +146,7 @@ class Job:
                 lacks = "load step; run it without a load"
             raise UsageError(f"this workload has no {lacks}")
         if command == "run":  # a load may share its file with a run
-            objectives = for_operations(objectives, names)
+            slos = for_operations(slos, names)
         outputs = OutputSettings.from_config(config)
         of_workload = (*workload.warnings, *table_warnings(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *of_workload, *outputs.warnings))
@@ -160,7 +160,7 @@ class Job:
             driver=driver,
             outputs=outputs,
             warnings=tuple(warnings),
-            objectives=objectives,
+            slos=slos,
             has_own_workload=is_own,
         )
 

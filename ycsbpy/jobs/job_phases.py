@@ -178,7 +178,7 @@ async def _fill_holes(
         if not running.stop.reason:
             load = Job.of("load", job.database, config.with_value("seed", str(job.seed), RESUME))
             seed_values(load, load.workload)
-            plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, objectives=())
+            plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, slos=())
             await _run_unmeasured(running, plan, load.workload, driver, clock)
 
 

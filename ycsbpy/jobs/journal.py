@@ -152,7 +152,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.cut_off(planned=plan.operations, due=due))
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
-    if plan.objectives:
+    if plan.slos:
         text += ", and SLOs are not evaluated"
     incomplete = make_problem(Kind.INCOMPLETE, text, RunError.exit_code)
     problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))

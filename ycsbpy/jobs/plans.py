@@ -40,7 +40,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         finds_all=job.finds_all,
         allowed_misses=job.config.allowed_errors("allowmisses"),
         stops_if_empty=not (job.existing_data or job.config.as_go_ycsb or is_cache(job.config)),
-        objectives=tuple(one for one in job.objectives if shard.is_whole or one.of_target or one.figure != "rate"),
+        slos=tuple(one for one in job.slos if shard.is_whole or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,
         stages=settings.stages,
@@ -74,7 +74,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         warmup = replace(measured, phase=Phase.WARMUP, count=None, seconds=settings.warmup_seconds, interval=0.0)
         rates = (max(stage.start, stage.end) for stage in settings.stages)
         target = next((rate for rate in rates if rate), settings.target)
-        plans.append(replace(warmup, objectives=(), stages=(), target=target))
+        plans.append(replace(warmup, slos=(), stages=(), target=target))
     plans.append(measured)
     return plans
 

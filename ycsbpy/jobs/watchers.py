@@ -42,7 +42,7 @@ async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[
     from ycsbpy.report.metrics import Metrics, serving
 
     host, port = job.outputs.metrics
-    metrics = Metrics(job.objectives)
+    metrics = Metrics(job.slos)
     async with serving(metrics, host, port) as address:
         say(f"metrics: {address}")
         yield Observers(observer, metrics)

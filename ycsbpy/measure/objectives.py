@@ -32,7 +32,7 @@ __all__ = [
     "Verdict",
     "answered",
     "for_operations",
-    "objectives_of",
+    "parse_slos",
 ]
 
 _PATTERN = re.compile(
@@ -283,29 +283,29 @@ class Verdict:
         return None if self.met else make_problem(Kind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
 
 
-def objectives_of(config: Config) -> tuple[Objective, ...]:
+def parse_slos(config: Config) -> tuple[Objective, ...]:
     """Parse the SLOs in the ``slo`` property. Raises ``PropertyError``."""
-    objectives = []
+    slos = []
     for text in config.items("slo"):
         try:
-            objectives.append(Objective.parse(text))
+            slos.append(Objective.parse(text))
         except ValueError as error:
             raise config.error("slo", str(error)) from None
-        if objectives[-1].of_target and not (config.number("target") or config.items("stages")):
+        if slos[-1].of_target and not (config.number("target") or config.items("stages")):
             raise config.error(
                 "slo", f"{text}: there is no target rate; set --target, or write for example rate>=20000"
             )
-    return tuple(dict.fromkeys(objectives))
+    return tuple(dict.fromkeys(slos))
 
 
-def for_operations(objectives: Sequence[Objective], names: Sequence[str] | None) -> tuple[Objective, ...]:
+def for_operations(slos: Sequence[Objective], names: Sequence[str] | None) -> tuple[Objective, ...]:
     """Match the SLOs' operation names to the workload's, ignoring case.
 
     Raises ``UsageError`` for an operation that is not in ``names``. With ``names=None``, any operation is accepted.
     """
     if names is None:
-        return tuple(objectives)
-    spelt = tuple(replace(objective, kind=_spelt(objective.kind, (TOTAL, *names))) for objective in objectives)
+        return tuple(slos)
+    spelt = tuple(replace(objective, kind=_spelt(objective.kind, (TOTAL, *names))) for objective in slos)
     for objective in spelt:
         if objective.kind not in (TOTAL, *names):
             hint = did_you_mean(objective.kind, names) or f"; it has {', '.join(names) or 'none'}"

@@ -48,7 +48,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     lines += flow_lines(summary)
     lines += call_lines(summary)
     lines.append(("Latency", _latency_text(summary, show)))
-    lines += [(Topic.OBJECTIVES, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
+    lines += [(Topic.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
         failed = summary.attempts.failed
         most_first = sorted(failed, key=lambda name: (-failed[name], name))

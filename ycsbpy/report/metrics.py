@@ -54,8 +54,8 @@ _CALL_COUNTERS = {
 class Metrics(Silent):
     """Accumulates a phase's windows and exposes them as Prometheus metrics. Resets with each phase."""
 
-    def __init__(self, objectives: Sequence[Objective] = ()) -> None:
-        self._objectives = objectives
+    def __init__(self, slos: Sequence[Objective] = ()) -> None:
+        self._slos = slos
         self._last: Progress | None = None
         self._due = 0.0
         """The number of records that were due so far, if there is a target rate."""
@@ -88,14 +88,14 @@ class Metrics(Silent):
             latest = self._last.window.series if self._last.window else {}
             target = self._last.target / mean_batch(latest, self._last.steps, self._last.batch)
             yield GaugeMetricFamily("ycsbpy_target_operations_per_second", "The current target rate.", value=target)
-        yield self._objective_gauges(self._last)
+        yield self._slo_gauges(self._last)
         yield self._operations(phase)
         yield from self._latencies(phase)
         yield from self._per_store(phase)
         if self._last.counts.calls:
             yield from _call_counters(phase, self._last.counts.calls)
 
-    def _objective_gauges(self, last: Progress) -> Metric:
+    def _slo_gauges(self, last: Progress) -> Metric:
         from prometheus_client.core import GaugeMetricFamily
 
         family = GaugeMetricFamily(
@@ -110,8 +110,8 @@ class Metrics(Silent):
             series = {**self._series, TOTAL: total}
             share = answered(series) * batch / self._due if self._due else None
             figures = PartFigures(series, records * NS_PER_SECOND / last.elapsed_ns, share)
-            for objective in self._objectives:
-                family.add_metric([str(objective)], objective.judge(figures).met)
+            for slo in self._slos:
+                family.add_metric([str(slo)], slo.judge(figures).met)
         return family
 
     def _operations(self, phase: str) -> Metric:

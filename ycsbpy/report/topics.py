@@ -13,7 +13,7 @@ class Topic(StrEnum):
     EVENTS = "Events"
     DATA = "Data"
     ERRORS = "Errors"
-    OBJECTIVES = "SLOs"
+    SLOS = "SLOs"
     PLAN_CACHE = "Plan cache"
     SERVER = "Server"
     CLUSTER = "Cluster"

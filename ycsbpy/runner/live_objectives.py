@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["LiveObjectives"]
+__all__ = ["SloMonitor"]
 
 
-class LiveObjectives:
+class SloMonitor:
     """Evaluates SLOs while a phase runs. ``verdicts`` covers the latest window, and ``problem`` is set if the phase was
     aborted."""
 
@@ -53,7 +53,7 @@ class LiveObjectives:
             target = mean_target(self._plan.target_points, start_ns, end_ns)
         is_due = target is None or target * seconds >= batch
         figures = PartFigures(series, found / seconds, done / seconds / target if target and is_due else None)
-        self.verdicts = tuple(objective.judge(figures) for objective in self._plan.objectives)
+        self.verdicts = tuple(slo.judge(figures) for slo in self._plan.slos)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.
         stands_still = not done and is_due

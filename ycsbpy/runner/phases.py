@@ -30,7 +30,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import ClientEstimate
 from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
-from ycsbpy.runner.live_objectives import LiveObjectives
+from ycsbpy.runner.live_objectives import SloMonitor
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.processes import advice_on_processes
 from ycsbpy.runner.run_monitor import Watch
@@ -154,9 +154,9 @@ class _PhaseRun:
         driver = unwrapped(state.driver)
         unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
         self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight)
-        self._objectives = LiveObjectives(state.plan, state.stop, self._target_at)
+        self._slo_monitor = SloMonitor(state.plan, state.stop, self._target_at)
         self._clients = ClientEstimate(state.plan, observer, lambda: self._plan.summary(self._all_counts()))
-        followers: list[WindowSink] = [self._objectives] if state.plan.objectives else []
+        followers: list[WindowSink] = [self._slo_monitor] if state.plan.slos else []
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
@@ -286,7 +286,7 @@ class _PhaseRun:
                 window=window,
                 counts=counts,
                 target=self._target_at(middle),
-                objectives=self._objectives.verdicts,
+                objectives=self._slo_monitor.verdicts,
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 steps=self._plan.steps,
@@ -388,9 +388,9 @@ class _PhaseRun:
             advice = advice_on_processes(self._plan, unwrapped(self._state.driver))
             if delayed := result.delays.problem(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
-        summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.objectives))
+        summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
         seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
         seen += connection_log().problems()
-        if self._objectives.problem is not None:
-            seen.append(self._objectives.problem)
+        if self._slo_monitor.problem is not None:
+            seen.append(self._slo_monitor.problem)
         return replace(summary, problems=problems_of(self._plan, summary, seen))

@@ -62,7 +62,7 @@ class PhasePlan:
     give_up_after: float = 0.0
     allowed_errors: AllowedErrors = field(default_factory=AllowedErrors)
     finds_all: bool = False
-    objectives: tuple[Objective, ...] = ()
+    slos: tuple[Objective, ...] = ()
     shard: Shard = WHOLE
     abort_after: float = 0.0
     """The phase is aborted after missing an SLO for this many seconds; 0 means never."""

@@ -82,7 +82,7 @@ class Answer:
     """The highest ``rate`` that meets the SLOs, with its 95 % interval from ``low`` to ``high``.
 
     ``rate`` is 0 if no rate met the SLOs, and ``high`` is infinite if no rate missed them. If the search was stopped
-    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them. ``objective`` is
+    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them. ``slo_index`` is
     the index of the limiting SLO. If rare stalls decided the result, ``stalls`` is the number of seconds that had them,
     and the interval is unreliable.
     """
@@ -91,7 +91,7 @@ class Answer:
     low: float
     high: float
     ending: Ending
-    objective: int = 0
+    slo_index: int = 0
     stalls: int = 0
 
 
@@ -190,7 +190,7 @@ class CapacitySearch:
 
     def _narrow(self, rate: float) -> Iterator[Step]:
         while True:
-            objective, at = self._estimate()
+            slo_index, at = self._estimate()
             is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near(at.middle) >= self._long(
                 _NEAR_S
             )
@@ -205,18 +205,18 @@ class CapacitySearch:
             held = self._excess() <= 1
             if held or not in_time:
                 break
-        objective, at = self._estimate()
+        slo_index, at = self._estimate()
         self._answer = Answer(
             rate if held else min(rate, at.cautious),
             at.low,
             at.high,
             Ending.HELD if held else Ending.NOT_HELD,
-            objective,
+            slo_index,
         )
-        seconds = self._late_seconds(objective, rate)
+        seconds = self._late_seconds(slo_index, rate)
         if seconds < _FEW_SECONDS:
             yield Step(rate * _LOWER_RATE, 1, self._long(_LOWER_S), self._long(_LOWER_S))
-            if self._crossings[objective].excess(self._crossings[objective].steps[-1]) > 1 / 4:
+            if self._crossings[slo_index].excess(self._crossings[slo_index].steps[-1]) > 1 / 4:
                 self._answer = replace(self._answer, stalls=seconds)
 
     def _long(self, seconds: int) -> int:
@@ -245,8 +245,8 @@ class CapacitySearch:
         if met * 2 < missed < math.inf:  # too far apart to estimate what is between them
             return Answer(met, met, missed, Ending.STOPPED, self._worst())
         if missed < math.inf:
-            objective, at = self._estimate()
-            return Answer(min(at.cautious, self._max_rate), at.low, at.high, Ending.STOPPED, objective)
+            slo_index, at = self._estimate()
+            return Answer(min(at.cautious, self._max_rate), at.low, at.high, Ending.STOPPED, slo_index)
         return Answer(met, met, math.inf if met else 0, Ending.STOPPED)
 
     # ---- the current step
@@ -281,11 +281,11 @@ class CapacitySearch:
         """Return the number of seconds that were measured at about this rate."""
         return len(self._late_near(0, rate))
 
-    def _late_seconds(self, objective: int, rate: float) -> int:
+    def _late_seconds(self, slo_index: int, rate: float) -> int:
         """Return how few seconds account for 80 % of the late operations at about this rate."""
-        late = sorted(self._late_near(objective, rate), reverse=True)
+        late = sorted(self._late_near(slo_index, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))
 
-    def _late_near(self, objective: int, rate: float) -> list[int]:
-        steps = self._crossings[objective].steps
+    def _late_near(self, slo_index: int, rate: float) -> list[int]:
+        steps = self._crossings[slo_index].steps
         return [late for step in steps if abs(math.log(step.rate / rate)) < _NEAR for late in step.late]

@@ -43,7 +43,7 @@ _MOST_EVENTS = 1000
 """Above this number of cluster events, the page shows only the important ones."""
 _MOST_OPEN_EVENTS = 12
 """A list with more events than this is collapsed by default."""
-_SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.OBJECTIVES, Topic.PLAN_CACHE)
+_SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.SLOS, Topic.PLAN_CACHE)
 _SLOW = 2.0
 """A store is highlighted if its p99 exceeds the median store's by this factor."""
 
