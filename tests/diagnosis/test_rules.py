@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.diagnosis.figures import Figures
+from ycsbpy.diagnosis.figures import PhaseMetrics
 from ycsbpy.diagnosis.metrics import POOLS
 from ycsbpy.diagnosis.rules import store_causes
 from ycsbpy.measure.call_counts import CallCounts
@@ -43,7 +43,7 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
     summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
     breakdown = Breakdown("READ", operations or count, {name: ms * MS for name, ms in parts.items()})
-    return [cause.finding.rule for cause in store_causes(Figures(summary, [breakdown], stores, keys, is_whole))]
+    return [cause.finding.rule for cause in store_causes(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))]
 
 
 def sampled(key, region):

@@ -41,7 +41,7 @@ def test_a_node_that_calls_itself_localhost_is_not_looked_for_on_the_clients_mac
 
 
 def test_a_node_that_has_restarted_or_is_silent_is_left_out_and_named():
-    first, last = map(nodes.figures_of, answers("healthy_b_pd")["metrics"])
+    first, last = map(nodes.parse_node_metrics, answers("healthy_b_pd")["metrics"])
     alone = nodes.growth_of({"a": first}, {"a": last})
     among_others = nodes.growth_of(
         {"a": first, "b": first, "c": {}}, {"a": last, "b": {**last, "started": 1.0}, "c": last}

@@ -173,7 +173,7 @@ def test_a_warm_up_is_shown_and_not_counted():
     live.end()
     [progress] = order.observer
     assert (progress.phase, progress.ended, progress.window.glance().rate) == (Phase.WARMUP, 4, 4.0)
-    assert not members[0].figures.series.series()
+    assert not members[0].metrics.series.series()
 
 
 def test_the_worker_with_the_latest_window_may_end_first():
@@ -229,7 +229,7 @@ def test_a_worker_that_began_late_does_not_increase_the_rate():
     crew, members, plan = crew_of(2)
     for member in members:
         member.document = reportkit.document(10)
-    members[1].figures.late_ns = 4 * SECOND
+    members[1].metrics.late_ns = 4 * SECOND
     phase = merged(crew, plan).phases[0]
     assert (phase.seconds, phase.windows[-1].end_ns) == (14, 14 * SECOND)
 
@@ -258,7 +258,7 @@ def test_a_silent_worker_is_lost(steps_s, state, is_lost):
     now_s = 0
     crew, [member], _ = crew_of(1, lambda: now_s)
     crew.has_started = state != "prepares"
-    member.figures = replace(member.figures, are_complete=state == "builds its report")
+    member.metrics = replace(member.metrics, are_complete=state == "builds its report")
 
     def pass_time():
         nonlocal now_s

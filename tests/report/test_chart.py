@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from reportkit import data_of
 
-from ycsbpy.report.chart import Band, Level, Line, Mark, Panel, bars, figure
+from ycsbpy.report.chart import Band, Level, Line, Mark, Panel, bars, render_chart
 
 
 def test_lines_with_the_same_times_store_them_once() -> None:
     lines = [Line("a", [(0, 1), (1, 2)]), Line("b", [(0, 5), (1, None)], 9), Line("c", [(1, 2)], "p99"), Line("d", [])]
-    data = data_of(figure("f", "F", [Panel("P", lines, stepped=True)], begin=0, end=10))
+    data = data_of(render_chart("f", "F", [Panel("P", lines, stepped=True)], begin=0, end=10))
     assert data["axes"] == [[0, 1], [1]]
     assert [(line["x"], line["y"], line["colour"]) for line in data["panels"][0]["lines"]] == [
         (0, [1, 2], "c0"), (0, [5, None], "c1"), (1, [2], "p99"),
@@ -20,7 +20,7 @@ def test_lines_with_the_same_times_store_them_once() -> None:
 def test_latencies_have_three_digits_and_counts_all() -> None:
     points = [(0.123, 123_456.7)]
     panels = [Panel("P", [Line("a", points)]), Panel("Q", [Line("a", points, whole=9.87654)], unit="us")]
-    counts, latencies = data_of(figure("f", "F", panels, begin=0, end=10))["panels"]
+    counts, latencies = data_of(render_chart("f", "F", panels, begin=0, end=10))["panels"]
     assert counts["lines"][0]["y"] == [123_456.7]
     assert latencies["lines"][0]["y"] == [123_000]
     assert latencies["lines"][0]["whole"] == 9.877
@@ -28,20 +28,23 @@ def test_latencies_have_three_digits_and_counts_all() -> None:
 
 def test_percentiles_near_100_differ() -> None:
     line = Line("a", [(99.9, 1), (99.99, 2), (99.999, 3)])
-    assert data_of(figure("f", "F", [Panel("P", [line])], begin=0, end=100, axis="percentile"))["axes"] == [
+    assert data_of(render_chart("f", "F", [Panel("P", [line])], begin=0, end=100, axis="percentile"))["axes"] == [
         [99.9, 99.99, 99.999]
     ]
 
 
 def test_marks_are_in_order_and_within_the_chart() -> None:
     marks = [Mark(8, "late"), Mark(3, "early", "label"), Mark(11, "after the end")]
-    assert data_of(figure("f", "F", [], marks, begin=0, end=10))["marks"] == [[3, "early", "label"], [8, "late", ""]]
+    assert data_of(render_chart("f", "F", [], marks, begin=0, end=10))["marks"] == [
+        [3, "early", "label"],
+        [8, "late", ""],
+    ]
 
 
 def test_intervals_limits_and_estimates() -> None:
     line = Line("a", [(1, 2), (2, 3)], intervals=[(1, 3), (2, 4)], hollow=[False, True])
     panel = Panel("P", [line], dots=True, levels=[Level(5, "limit")])
-    data = data_of(figure("f", "F", [panel], begin=0, end=3, axis="rate", bands=[Band(1, 2, "answer")]))
+    data = data_of(render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[Band(1, 2, "answer")]))
     assert data["bands"] == [[1, 2, "answer"]]
     assert data["panels"][0]["levels"] == [[5, "limit"]]
     shown = data["panels"][0]["lines"][0]
@@ -49,7 +52,7 @@ def test_intervals_limits_and_estimates() -> None:
 
 
 def test_names_cannot_end_the_data() -> None:
-    html = figure('"f', "F & G", [Panel("</script><b>", [Line("<!--", [(0, 1)])])], begin=0, end=1)
+    html = render_chart('"f', "F & G", [Panel("</script><b>", [Line("<!--", [(0, 1)])])], begin=0, end=1)
     assert html.count("</script>") == 1
     assert "<b>" not in html
     assert data_of(html)["panels"][0]["title"] == "</script><b>"

@@ -12,7 +12,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Series, Summary
-from ycsbpy.report.exporters import Figure, exported, ordinal, rendered
+from ycsbpy.report.exporters import ExportEntry, exported, ordinal, rendered
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 95.0, 99.0)
@@ -37,7 +37,7 @@ def text_sample() -> list[str]:
     ]
 
 
-def figures(objects: list[dict[str, Any]]) -> list[Figure]:
+def figures(objects: list[dict[str, Any]]) -> list[ExportEntry]:
     return [(one["metric"], one["measurement"], one["value"]) for one in objects]
 
 
@@ -60,7 +60,7 @@ def test_json_to_the_letter() -> None:
 def test_text_to_the_letter() -> None:
     lines = text_sample()
     assert len(lines) > 20
-    found: list[Figure] = []
+    found: list[ExportEntry] = []
     for line in lines:
         metric, measurement, value = line.split(", ")
         found.append((metric.strip("[]"), measurement, float(value) if "." in value else int(value)))

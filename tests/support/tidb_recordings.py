@@ -13,7 +13,7 @@ from functools import cache
 from pathlib import Path
 
 from ycsbpy.databases.tidb import summary as statement_summary
-from ycsbpy.databases.tidb.nodes import figures_of, growth_of, with_requests
+from ycsbpy.databases.tidb.nodes import growth_of, parse_node_metrics, with_requests
 from ycsbpy.diagnosis.conclusion import diagnose_again
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.document import from_json
@@ -47,7 +47,7 @@ def recorded(name):
     growth = {name: value for name, value in counters.growth.items() if name.startswith("machine_")}
     growth |= statement_counters(name, {text for counts in summary.calls.values() for text in counts.statements})
     if metrics := answers(name)["metrics"]:
-        nodes = growth_of(*({"node": figures_of(text)} for text in metrics))
+        nodes = growth_of(*({"node": parse_node_metrics(text)} for text in metrics))
         growth |= nodes.counters
         stores = tuple(with_requests(store, nodes.requests) for store in stores)
     found = replace(summary.diagnosis, stores=stores, _counters=replace(counters, growth=growth))

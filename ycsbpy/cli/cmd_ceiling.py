@@ -69,13 +69,13 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
     from ycsbpy.minicluster import NullCluster
 
     config = load_config(files, properties, {})
-    figures = [_drawing(config, seconds)]
+    results = [_drawing(config, seconds)]
     cores = usable_cores()
     row = config.integer("fieldcount"), config.integer("fieldlength")
     for threads in sorted({1, max(1, cores - 1)}):
         with NullCluster(fieldcount=row[0], fieldlength=row[1]) as cluster:
-            figures.append(_against(cluster, files, properties, threads, seconds))
-    click.echo(json.dumps([asdict(item) for item in figures]) if as_json else "\n".join(item.line for item in figures))
+            results.append(_against(cluster, files, properties, threads, seconds))
+    click.echo(json.dumps([asdict(item) for item in results]) if as_json else "\n".join(item.line for item in results))
 
 
 def _drawing(config: Config, seconds: float) -> Ceiling:

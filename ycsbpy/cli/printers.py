@@ -21,7 +21,7 @@ from ycsbpy.measure.problems import (
 from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.details import details, document_details
 from ycsbpy.report.document import other_warnings
-from ycsbpy.report.recording import final_figures
+from ycsbpy.report.recording import format_final_metrics
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import headlines, interval_lines, properties_lines
 from ycsbpy.report.why import why_lines
@@ -140,7 +140,7 @@ class Printer(ABC):
         else:
             click.echo(text)
 
-    def _figures(self, interval: Interval) -> str:
+    def _format_interval(self, interval: Interval) -> str:
         glance = interval.glance(service=self._job.settings.shown_latency is Latency.OP)
         batch = self._job.settings.batch  # the lines count calls
         target = "" if interval.target is None else f"   target {per_second(interval.target / batch)}"
@@ -158,7 +158,7 @@ class ForPeople(Printer):
         """The number of interval lines printed since each message."""
 
     def interval(self, interval: Interval) -> None:
-        self._out(self._figures(interval))
+        self._out(self._format_interval(interval))
         self._lines_since = {text: self._lines_since.get(text, 0) + 1 for text in self._told}
 
     def _is_in_sight(self, warning: object) -> bool:
@@ -214,13 +214,13 @@ class ForPrograms(Printer):
     def spoiled_result(self, document: Document) -> None:
         """Print the metrics despite a script error, if a format was requested or the run finished with some
         successes."""
-        has_figures = document.command == "run" and any(
+        has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
         )
-        if has_figures or _has_asked_for_format(self._job):
+        if has_metrics or _has_asked_for_format(self._job):
             self._begin()
             for phase in document.phases:
-                self._print_figures(phase)
+                self._print_metrics(phase)
 
     def interval(self, interval: Interval) -> None:
         outputs, show = self._outputs, self._job.settings.shown_latency
@@ -228,7 +228,7 @@ class ForPrograms(Printer):
         if outputs.exporter == "none" and outputs.summary:  # other formats have no interval lines
             self._out("\n".join(interval_lines(interval, show, outputs)))
         if self._line is None:
-            self.notify(self._figures(interval))
+            self.notify(self._format_interval(interval))
 
     def result(self, document: Document) -> None:
         show = self._job.settings.shown_latency
@@ -237,7 +237,7 @@ class ForPrograms(Printer):
             self._echo(search_lines(document))
             return
         for phase in document.phases:
-            self._print_figures(phase)
+            self._print_metrics(phase)
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
             for title, text in [*details(phase, show), *document_details(document)]:
@@ -246,10 +246,10 @@ class ForPrograms(Printer):
                 label = f"{title}:" if place == 0 else ""
                 click.echo(fitted(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
-    def _print_figures(self, phase: Summary) -> None:
+    def _print_metrics(self, phase: Summary) -> None:
         self._echo(headlines(phase))
         if self._outputs.summary and not self._outputs.tables_file:
-            click.echo(final_figures(self._outputs, phase, self._job.settings.shown_latency), nl=False)
+            click.echo(format_final_metrics(self._outputs, phase, self._job.settings.shown_latency), nl=False)
 
     def _echo(self, lines: list[str]) -> None:
         click.echo("\n".join(lines), err=self._job.outputs.stdout_is_data)

@@ -34,7 +34,7 @@ from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import needed
 from ycsbpy.runner.run_problems import (
-    FOUND_IN_FIGURES,
+    SUMMARY_PROBLEM_KINDS,
     client_is_limit,
     cpu_advice,
     find_script_errors,
@@ -526,7 +526,7 @@ class RateSearch:
             summary = replace(summary, diagnosis=diagnose_again(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
-        seen = [problem for problem in whole.problems if problem.kind not in FOUND_IN_FIGURES]
+        seen = [problem for problem in whole.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
         return replace(summary, problems=problems_of(plan, summary, seen))
 
 

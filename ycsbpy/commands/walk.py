@@ -263,7 +263,7 @@ class _Walker:
             report = supervisor.folder() / "during.json"
             load = supervisor.start("the workload", self._command(report), report.with_suffix(".log"),
                                 stop_signal=signal.SIGINT)  # fmt: skip
-            _wait_for_figures(load, report.with_suffix(".log"))
+            _wait_for_first_metrics(load, report.with_suffix(".log"))
             time.sleep(self.plan.before_s)
             joined_s = self.proof.timeline.now_s()
             added = tuple(sorted(store.store_id for store in self._playground.scale_out(self.plan.add)))
@@ -360,7 +360,7 @@ class _Walker:
         return [sys.executable, "-P", "-m", "ycsbpy", "run", "-P", "workloada", *given, "--json", str(report)]
 
 
-def _wait_for_figures(load: Child, log: Path) -> None:
+def _wait_for_first_metrics(load: Child, log: Path) -> None:
     """Wait until the workload has reported its first second: on a busy machine, it takes a while to start."""
     until = time.monotonic() + GIVE_UP_S
     while load.returncode is None and time.monotonic() < until and " ops/s" not in log_tail(log):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.figures import Figures
+    from ycsbpy.diagnosis.figures import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = ["MANY_BYTES", "large_results", "round_trips", "slow_network"]
@@ -33,7 +33,7 @@ _ROW_NS, _BYTE_NS = 10_000, 50
 _AT_ONCE_ON_KEYS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
-def slow_network(run: Figures, operation: Breakdown, round_trip_ns: float) -> Blame | None:
+def slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: float) -> Blame | None:
     """Detect a long network round trip to the server."""
     if round_trip_ns < FAR_NS:
         return None
@@ -44,7 +44,7 @@ def slow_network(run: Figures, operation: Breakdown, round_trip_ns: float) -> Bl
     return Blame(Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in("network").ns))
 
 
-def round_trips(run: Figures, calls: Sequence[Call]) -> Blame | None:
+def round_trips(run: PhaseMetrics, calls: Sequence[Call]) -> Blame | None:
     """Detect an operation that makes many sequential calls."""
     if run.summary.phase == "load":  # an operation is a batch of records
         return None
@@ -80,7 +80,7 @@ def _fewer(call: Call) -> str:
     return "Let one statement handle many rows, for example with a list of keys or a join"
 
 
-def large_results(run: Figures, calls: Sequence[Call], record_bytes: int = 0) -> Blame | None:
+def large_results(run: PhaseMetrics, calls: Sequence[Call], record_bytes: int = 0) -> Blame | None:
     """Detect requests or responses large enough to explain the time of an operation's most expensive call.
 
     ``record_bytes`` is the record size of a built-in workload.

@@ -9,11 +9,11 @@ from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
 from ycsbpy.diagnosis.calls import subject_of
 from ycsbpy.diagnosis.client_waits import with_client_waits
 from ycsbpy.diagnosis.division import divided
-from ycsbpy.diagnosis.figures import Figures
+from ycsbpy.diagnosis.figures import PhaseMetrics
 from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
 from ycsbpy.diagnosis.plan_cache import low_hit_rates
 from ycsbpy.diagnosis.rules import store_causes
-from ycsbpy.diagnosis.server_figures import ServerFigures
+from ycsbpy.diagnosis.server_figures import ServerMetrics
 from ycsbpy.diagnosis.server_rules import events, server_causes
 from ycsbpy.diagnosis.server_time import server_time
 from ycsbpy.measure.diagnosis import IN_CLIENT, SHORTEST_S, Diagnosis, counters_of
@@ -56,7 +56,7 @@ def diagnose(
     parts = with_client_waits(breakdowns(summary, stores), summary, "rest")
     late = _late_kinds(summary)
     missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
-    run = Figures(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
+    run = PhaseMetrics(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
     if _is_short(run, few_slow_calls_are_enough=bool(summary.calls)):
         return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
@@ -71,10 +71,10 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     counters = counters_of(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
-    undivided = Figures(summary, breakdowns(replace(summary, times={}), ()), recorded.stores, is_whole=is_whole)
+    undivided = PhaseMetrics(summary, breakdowns(replace(summary, times={}), ()), recorded.stores, is_whole=is_whole)
     if not undivided.breakdowns or not undivided.service_ns:
         return replace(recorded, rate=summary.throughput, findings=events(counters), is_short=True, _subject=None)
-    server = ServerFigures(undivided, counters, recorded.setup or Setup())
+    server = ServerMetrics(undivided, counters, recorded.setup or Setup())
     server = replace(server, spent=server_time(server))
     parts, late = divided(server), _late_kinds(summary)
     missed = tuple(each for each in parts if each.operation in late)
@@ -98,7 +98,7 @@ def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = Tr
     )
 
 
-def _subject(run: Figures, causes: Sequence[Blame]) -> Subject | None:
+def _subject(run: PhaseMetrics, causes: Sequence[Blame]) -> Subject | None:
     """Choose the statement that heads the diagnosis.
 
     Returns ``None`` if the time is spent in the client or network, which delay all statements alike.
@@ -137,7 +137,7 @@ def diagnose_merged(
     return replace(diagnosis, setup=first.diagnosis.setup)
 
 
-def _is_short(run: Figures, *, few_slow_calls_are_enough: bool) -> bool:
+def _is_short(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
     if not run.breakdowns or run.summary.seconds < SHORTEST_S or not run.service_ns:
         return True
@@ -163,7 +163,7 @@ def _focus(missed: Sequence[Breakdown]) -> list[str]:
     return [each.operation for each in missed]
 
 
-def _ruled_out(run: Figures, found: Sequence[Finding]) -> str:
+def _ruled_out(run: PhaseMetrics, found: Sequence[Finding]) -> str:
     if not run.hosts or not all(store.seconds for store in run.stores):
         return ""
     host = run.hosts[0]
@@ -181,7 +181,7 @@ def _unreachable(stores: Sequence[Store]) -> str:
     return f"no metrics from {_some(silent)} ({silent[0].problem})" if silent else ""
 
 
-def _missing(run: Figures) -> str:
+def _missing(run: PhaseMetrics) -> str:
     if late := [store for store in run.stores if not store.seconds]:
         if run.summary.seconds < _SCRAPED_S:
             return f"the stores' metrics need a run of {_SCRAPED_S:g} s"

@@ -23,14 +23,14 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_facts import Store
 
 __all__ = ["divided"]
 
 
-def divided(server: ServerFigures) -> tuple[Breakdown, ...]:
+def divided(server: ServerMetrics) -> tuple[Breakdown, ...]:
     """Return the run's latency breakdowns, with the unexplained call time split into server, network and client
     time."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
@@ -39,7 +39,7 @@ def divided(server: ServerFigures) -> tuple[Breakdown, ...]:
     return with_client_waits([_divided(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest)
 
 
-def _divided(whole: Breakdown, server: ServerFigures, rest: str) -> Breakdown:
+def _divided(whole: Breakdown, server: ServerMetrics, rest: str) -> Breakdown:
     calls = [call for call in server.run.calls if call.operation == whole.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
@@ -75,7 +75,7 @@ def _divide_behind_tidb(parts: defaultdict[str, float], stores: Sequence[Store])
                 parts[part] -= ns * factor
 
 
-def _round_trips(calls: Sequence[Call], server: ServerFigures) -> float:
+def _round_trips(calls: Sequence[Call], server: ServerMetrics) -> float:
     """Estimate the number of sequential round trips per operation."""
     if not calls:
         return 0.0

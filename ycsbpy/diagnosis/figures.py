@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Figures", "Host", "Served", "Time", "pings_s", "pool_size", "round_trip_ns", "stalled_ns"]
+__all__ = ["Host", "PhaseMetrics", "Served", "Time", "pings_s", "pool_size", "round_trip_ns", "stalled_ns"]
 
 _STALL_NS = 100_000_000
 _NOTABLE_OPERATION = 0.05
@@ -87,7 +87,7 @@ def pool_size(store: Store, pool: str) -> int:
 
 
 @dataclass(frozen=True)
-class Figures:
+class PhaseMetrics:
     """The metrics of one phase, which are the input of the diagnosis rules.
 
     ``is_whole`` is false for a single shard of a phase. ``focus`` names the operation types to explain; empty means

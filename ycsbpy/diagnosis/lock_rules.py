@@ -15,7 +15,7 @@ from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = ["conflicts", "lost_attempts_only", "may_follow_from_calls"]
@@ -47,7 +47,7 @@ _IF_UNKNOWN = {
 }
 
 
-def conflicts(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def conflicts(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect operations that wait for locks or are retried after conflicts."""
     title, facts, advice = _repetitions(server)
     if operation.of("lock_waits") >= NOTABLE * operation.of("lock_waits", "locks") > 0:
@@ -63,27 +63,27 @@ def conflicts(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return Blame(Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS))
 
 
-def lost_attempts_only(server: ServerFigures) -> Blame | None:
+def lost_attempts_only(server: ServerMetrics) -> Blame | None:
     """Detect frequent conflicts even when they do not dominate the latency."""
     title, facts, advice = _repetitions(server)
     finding = Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS, server.run.time_in("locks").ns)
     return Blame(finding) if facts else None
 
 
-def may_follow_from_calls(server: ServerFigures, operation: Breakdown) -> bool:
+def may_follow_from_calls(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the lock waits may be a side effect of slow statements. Table and global locks never are."""
     kind = _kind_of_lock(server, operation)
     return server.holder != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
 
 
-def _is_held_by_others(server: ServerFigures, operation: Breakdown) -> bool:
+def _is_held_by_others(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the awaited lock must be held by another program, not by the benchmark's clients."""
     kind = _kind_of_lock(server, operation)
     is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
     return server.holder == Activity.FOREIGN or (not server.holder and is_foreign_kind)
 
 
-def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
+def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
     """Return a title, evidence and any specific advice if conflicts or deadlocks aborted many attempts."""
     run, counters = server.run, server.counters
     lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
@@ -113,23 +113,23 @@ def _repetitions(server: ServerFigures) -> tuple[str, list[str], str]:
     return "Contention" if facts else "", facts, ""
 
 
-def _stalled_ns(server: ServerFigures, deadlocks: int) -> float:
+def _stalled_ns(server: ServerMetrics, deadlocks: int) -> float:
     """Return an upper bound for the waiting that deadlocks caused. PostgreSQL detects one only after a second."""
     summary = server.run.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
 
 
-def _kind_of_lock(server: ServerFigures, operation: Breakdown) -> Activity:
+def _kind_of_lock(server: ServerMetrics, operation: Breakdown) -> Activity:
     return max(LOCKS, key=lambda kind: sum(server.spent_ns(call, kind) for call in server.calls_of(operation)))
 
 
-def _locking_call(server: ServerFigures, kind: Activity) -> Call | None:
+def _locking_call(server: ServerMetrics, kind: Activity) -> Call | None:
     """Return a workload statement that is known to take this kind of lock, if any."""
     return next((call for call in server.run.calls if call.takes_lock(kind)), None)
 
 
-def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, str]:
+def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
     """Return the evidence and advice for an operation's lock waits."""
     run, kind, holder = server.run, _kind_of_lock(server, operation), server.holder
     time = run.time(lambda each: each.of("lock_waits") if each is operation else 0.0)
@@ -158,7 +158,7 @@ def _waits_for_locks(server: ServerFigures, operation: Breakdown) -> tuple[str, 
     return evidence, _IF_OURS[kind]
 
 
-def _own_time_with_locks(server: ServerFigures, operation: Breakdown) -> str:
+def _own_time_with_locks(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
     summary = server.run.summary
     if not summary.calls or _is_held_by_others(server, operation) or server.holder in PART_OF:

@@ -121,7 +121,7 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
         end = max(0, text.rfind(b"\n"))
         lines += _LINE.findall(text, 0, end)
         rest = text[end : end + _LONGEST_LINE]
-    figures: dict[str, float] = defaultdict(float)
+    metrics: dict[str, float] = defaultdict(float)
     for metric, labels, number in (*lines, *_LINE.findall(rest)):
         try:
             name = _name(_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
@@ -129,8 +129,8 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
         except ValueError:
             continue
         if name and 0 < value < math.inf:
-            figures[name] = max(figures[name], value) if name == "quick_syncs" else figures[name] + value
-    return dict(figures)
+            metrics[name] = max(metrics[name], value) if name == "quick_syncs" else metrics[name] + value
+    return dict(metrics)
 
 
 def _name(name: str, labels: Mapping[str, str]) -> str:
@@ -223,8 +223,8 @@ class Growth:
             for name, value in grown.items():
                 if name not in _GAUGES:
                     self._grown[name] += value
-        figures = self._figures()
-        cpu, syncs, sync_s = (figures.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
+        metrics = self._metrics()
+        cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
         self._totals.add(_Total(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
     def of(self, store: Store, origin_s: float) -> Store:
@@ -232,7 +232,7 @@ class Growth:
         store = replace(store, cores=self._last.get("cores", 0.0))
         if not self._seconds:
             return store
-        figures = self._figures() | {
+        metrics = self._metrics() | {
             **self._rocksdb.in_seconds(self._seconds),
             "block_read_us": self._last.get("block_read_us", 0.0),
             "first_debt": self._totals[0].debt,
@@ -241,27 +241,27 @@ class Growth:
             store,
             begin_s=round(self._totals[0].at_s - origin_s, 3),
             seconds=round(self._seconds, 3),
-            figures={name: round(value, 6) for name, value in sorted(figures.items()) if value},
+            figures={name: round(value, 6) for name, value in sorted(metrics.items()) if value},
             points=tuple(_point(first, last, origin_s) for first, last in pairwise(self._totals)),
         )
 
-    def _figures(self) -> dict[str, float]:
-        figures: dict[str, float] = defaultdict(float)
+    def _metrics(self) -> dict[str, float]:
+        metrics: dict[str, float] = defaultdict(float)
         threads = 0.0
         for name, value in self._grown.items():
             if name.startswith("thread."):
                 pool = name.split(".")[1]
-                figures[f"cpu.{pool}"] += value
-                figures[f"busiest.{pool}"] = max(figures[f"busiest.{pool}"], value)
+                metrics[f"cpu.{pool}"] += value
+                metrics[f"busiest.{pool}"] = max(metrics[f"busiest.{pool}"], value)
                 threads += value
             else:
-                figures[name] = value
-        if threads and figures["cpu"].is_integer():  # TiKV counts the time of its process in whole seconds
-            figures["cpu"] = max(threads, figures["cpu"] - 1)
-        figures["requests"] = max(figures["requests"], figures.pop("streamed", 0.0))
+                metrics[name] = value
+        if threads and metrics["cpu"].is_integer():  # TiKV counts the time of its process in whole seconds
+            metrics["cpu"] = max(threads, metrics["cpu"] - 1)
+        metrics["requests"] = max(metrics["requests"], metrics.pop("streamed", 0.0))
         for end in ("count", "sum"):  # without Raft Engine, only the whole write of the log is timed
-            figures.setdefault(f"sync.{end}", figures.pop(f"append.{end}", 0.0))
-        return dict(figures)
+            metrics.setdefault(f"sync.{end}", metrics.pop(f"append.{end}", 0.0))
+        return dict(metrics)
 
 
 def _point(first: _Total, last: _Total, origin_s: float) -> StorePoint:

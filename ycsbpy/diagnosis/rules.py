@@ -37,7 +37,7 @@ from ycsbpy.wording import counted, duration, seconds
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.figures import Figures, Host, Time
+    from ycsbpy.diagnosis.figures import Host, PhaseMetrics, Time
     from ycsbpy.measure.store_facts import Store
 
 __all__ = ["FULL", "RULES", "client_cpu", "few_clients", "most_important", "named", "overloaded", "store_causes"]
@@ -62,7 +62,7 @@ _SAME_TIME = {
 """Pairs of rule names: a symptom and its cause. The symptom is omitted if the cause explains half of its time."""
 
 
-def store_causes(run: Figures) -> list[Blame]:
+def store_causes(run: PhaseMetrics) -> list[Blame]:
     """Apply all TiKV diagnosis rules, and return the most important causes."""
     if not run.has_answers:  # nothing can be tuned
         return []
@@ -74,7 +74,7 @@ def store_causes(run: Figures) -> list[Blame]:
     return most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
 
 
-def most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
+def most_important(found: Sequence[Blame], run: PhaseMetrics) -> list[Blame]:
     """Return up to three causes that are not mere symptoms, sorted by the time that they explain."""
     causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):
@@ -82,14 +82,14 @@ def most_important(found: Sequence[Blame], run: Figures) -> list[Blame]:
     return sorted(causes, key=lambda cause: -cause.finding.explains_ns)[:3]
 
 
-def _is_symptom(one: Blame, other: Blame, run: Figures) -> bool:
+def _is_symptom(one: Blame, other: Blame, run: PhaseMetrics) -> bool:
     rules = one.finding.rule, other.finding.rule
     if rules in _SAME_TIME and other.finding.explains_ns >= one.finding.explains_ns / 2:
         return True
     return _follows_from(one.finding, other.finding, run)
 
 
-def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
+def _follows_from(finding: Finding, other: Finding, run: PhaseMetrics) -> bool:
     """Return whether ``finding`` is only a symptom of ``other``."""
     if other is finding or other.rule == "other_programs":
         return False
@@ -106,7 +106,7 @@ def _follows_from(finding: Finding, other: Finding, run: Figures) -> bool:
 # ---- the client
 
 
-def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
+def few_clients(run: PhaseMetrics, *, knows_writes: bool = False) -> Finding | None:
     """Detect that the number of clients limits throughput: all clients are waiting, but the cluster has no queue.
 
     ``knows_writes`` means that the server's metrics show what writes wait for, as TiKV's do.
@@ -132,7 +132,7 @@ def few_clients(run: Figures, *, knows_writes: bool = False) -> Finding | None:
     return finding and replace(finding, explains_ns=waited.ns)
 
 
-def client_cpu(run: Figures) -> Finding | None:
+def client_cpu(run: PhaseMetrics) -> Finding | None:
     """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
     summary = run.summary
     load, own_share = load_of(summary), own_share_of_thread(summary)
@@ -152,7 +152,7 @@ def client_cpu(run: Figures) -> Finding | None:
     return Finding("client_cpu", title, evidence, advice, run.time_in(*IN_CLIENT).ns)
 
 
-def slow_timestamps(run: Figures) -> Finding | None:
+def slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_in("timestamps")
     if time.ns < 2 * _MS or time.share < 2 * NOTABLE or client_is_limit(run.summary):
@@ -162,7 +162,7 @@ def slow_timestamps(run: Figures) -> Finding | None:
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.ns)
 
 
-def other_traffic(run: Figures) -> Finding | None:
+def other_traffic(run: PhaseMetrics) -> Finding | None:
     """Detect requests to the stores from other clients, which cause a proportional part of the CPU-bound time."""
     received, others = run.request_rates
     return other_clients(others, received, "requests per second to the stores", _needs_cpu(run))
@@ -171,7 +171,7 @@ def other_traffic(run: Figures) -> Finding | None:
 # ---- keys and their placement
 
 
-def conflicts(run: Figures) -> Finding | None:
+def conflicts(run: PhaseMetrics) -> Finding | None:
     """Detect operations that wait, fail or retry because they contend for the same keys."""
     met, failed = conflicts_met(run.summary), failed_by_conflicts(run.summary)
     lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
@@ -196,7 +196,7 @@ def conflicts(run: Figures) -> Finding | None:
     )
 
 
-def hot_keys(run: Figures) -> Finding | None:
+def hot_keys(run: PhaseMetrics) -> Finding | None:
     """Detect queueing on a few keys that get most requests. Splitting Regions cannot spread a single key."""
     store, excess = overloaded(run)
     keys = _hot_keys(run)
@@ -207,7 +207,7 @@ def hot_keys(run: Figures) -> Finding | None:
     return Finding("hot_keys", "Hot keys", keys, advice, _needs_cpu(run) * (excess or 0.5), stores)
 
 
-def uneven_load(run: Figures) -> Finding | None:
+def uneven_load(run: PhaseMetrics) -> Finding | None:
     """Detect queueing on one store that gets far more requests than the others."""
     store, excess = overloaded(run)
     if not store or _hot_keys(run):
@@ -226,7 +226,7 @@ def uneven_load(run: Figures) -> Finding | None:
     return Finding("hot_region", "Hot Region" + "s" * (hottest < share / 2), evidence, advice, ns, (store,))
 
 
-def slow_store(run: Figures) -> Finding | None:
+def slow_store(run: PhaseMetrics) -> Finding | None:
     """Detect a store that is much slower than the others, constantly or in stalls.
 
     Uses the client's timings, because a frozen store cannot time its own pause.
@@ -248,7 +248,7 @@ def slow_store(run: Figures) -> Finding | None:
 # ---- CPU
 
 
-def full_host(run: Figures) -> Finding | None:
+def full_host(run: PhaseMetrics) -> Finding | None:
     """Detect a machine whose CPU the stores saturate together, even if no single store looks busy."""
     hosts = _full_hosts(run)
     stores = sorted(store for host in hosts for store in host.stores)
@@ -263,7 +263,7 @@ def full_host(run: Figures) -> Finding | None:
     return Finding("full_host", "Stores' CPU", evidence, advice, ns * _own_part(run, stores), tuple(stores))
 
 
-def other_programs(run: Figures) -> Finding | None:
+def other_programs(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than the stores and the client saturate the machine's CPU."""
     if run.machine_busy < 0.95 or not run.hosts or _full_hosts(run) or not _has_queue(run, run.hosts[0].cores):
         return None
@@ -276,7 +276,7 @@ def other_programs(run: Figures) -> Finding | None:
     return Finding("other_programs", BUSY_MACHINE, evidence, "Stop the other programs", ns)
 
 
-def full_pool(run: Figures) -> Finding | None:
+def full_pool(run: PhaseMetrics) -> Finding | None:
     """Detect a TiKV thread pool that is saturated, or has a queue while the machine has idle cores."""
     found = []
     for name, pool in POOLS.items():
@@ -296,7 +296,7 @@ def full_pool(run: Figures) -> Finding | None:
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
 
-def one_stream(run: Figures) -> Finding | None:
+def one_stream(run: PhaseMetrics) -> Finding | None:
     """Detect one saturated gRPC thread among idle ones. This happens because one thread serves a whole connection."""
     full = [store for store in run.stores if store.rate("busiest.grpc") >= FULL and not _is_full(run, store, "grpc")]
     stores, time = [store.id for store in full], run.time_in(*POOLS["grpc"].stages)
@@ -315,7 +315,7 @@ def one_stream(run: Figures) -> Finding | None:
 # ---- disks
 
 
-def slow_syncs(run: Figures) -> Finding | None:
+def slow_syncs(run: PhaseMetrics) -> Finding | None:
     """Detect slow Raft log syncs. A write waits for the sync in progress, and then for its own."""
     timed = [store for store in run.stores if store.count("sync") >= 10]
     slow = [store for store in timed if store.mean_ns("sync") >= SLOW_SYNC_S * 1e9]
@@ -334,7 +334,7 @@ def slow_syncs(run: Figures) -> Finding | None:
     return replace(finding, title=finding.title if len(slow) == 1 else "Slow disks", stores=tuple(stores))
 
 
-def cache_misses(run: Figures) -> Finding | None:
+def cache_misses(run: PhaseMetrics) -> Finding | None:
     """Detect reads that wait for the disk after block cache misses. Misses served by the page cache cost little."""
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
     of_reads = _share_of_disk(run, run.stores)
@@ -351,7 +351,7 @@ def cache_misses(run: Figures) -> Finding | None:
     return misses_in_cache("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
 
 
-def compaction_debt(run: Figures) -> Finding | None:
+def compaction_debt(run: PhaseMetrics) -> Finding | None:
     """Detect compaction falling behind. Flow control does not slow raw writes, so there only the backlog shows it."""
     growing = [store for store in run.stores if _debt_grows(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
@@ -380,11 +380,11 @@ RULES = (
 # ---- shared helpers
 
 
-def _waits_for_syncs(run: Figures) -> Time:
+def _waits_for_syncs(run: PhaseMetrics) -> Time:
     return run.time(lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue")))
 
 
-def _needs_cpu(run: Figures) -> float:
+def _needs_cpu(run: PhaseMetrics) -> float:
     """Return the part of the mean service time that grows when the stores lack CPU."""
     other_ns = run.time_in(
         "scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read", "network"
@@ -392,22 +392,22 @@ def _needs_cpu(run: Figures) -> float:
     return max(0.0, run.service_ns - other_ns - _waits_for_syncs(run).ns)
 
 
-def _own_part(run: Figures, stores: Sequence[int]) -> float:
+def _own_part(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of these stores' load that is caused neither by other clients nor by skew."""
     (received, others), (busiest, excess) = run.request_rates, overloaded(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
-def _has_queue(run: Figures, servers: float) -> bool:
+def _has_queue(run: PhaseMetrics, servers: float) -> bool:
     """Return whether requests queue at all. A single client can keep a thread busy without ever waiting for it."""
     return run.in_flight > 2 * servers or run.time_in(*_QUEUES).share >= 2 * NOTABLE
 
 
-def _full_hosts(run: Figures) -> list[Host]:
+def _full_hosts(run: PhaseMetrics) -> list[Host]:
     return [host for host in run.hosts if host.used >= FULL * host.cores and _has_queue(run, host.cores)]
 
 
-def _is_full(run: Figures, store: Store, pool: str) -> bool:
+def _is_full(run: PhaseMetrics, store: Store, pool: str) -> bool:
     size = pool_size(store, pool)
     if size and store.rate(f"cpu.{pool}") >= FULL * size:
         return _has_queue(run, size)
@@ -418,7 +418,7 @@ def _is_full(run: Figures, store: Store, pool: str) -> bool:
     return not waits_for_disk and not _on_full_host(run, store.id)
 
 
-def overloaded(run: Figures) -> tuple[int, float]:
+def overloaded(run: PhaseMetrics) -> tuple[int, float]:
     """Return the store that skew overloads, and the fraction of time that an even load would save. Zeros if none."""
     busiest = max(run.served, key=lambda store: run.served[store].requests, default=0)
     share, fair = run.share_of_requests([busiest]), 1 / max(len(run.stores), len(run.served), 1)
@@ -434,11 +434,11 @@ def overloaded(run: Figures) -> tuple[int, float]:
     return (busiest, excess) if excess * _needs_cpu(run) >= NOTABLE * run.service_ns else (0, 0.0)
 
 
-def _on_full_host(run: Figures, store: int) -> bool:
+def _on_full_host(run: PhaseMetrics, store: int) -> bool:
     return any(store in host.stores for host in _full_hosts(run))
 
 
-def _slowness(run: Figures, store: int) -> float:
+def _slowness(run: PhaseMetrics, store: int) -> float:
     """Return the fraction of total request time that is lost because this store is slower than the others."""
     served, usual = run.served[store], run.usual_ns(store)
     stalls = median([each.stalled_ns for other, each in run.served.items() if other != store] or [0.0])
@@ -452,7 +452,7 @@ def _slowness(run: Figures, store: int) -> float:
     return run.share_of_time([store]) * excess / max(1.0, served.mean_ns)
 
 
-def _share_of_disk(run: Figures, stores: Sequence[Store]) -> float:
+def _share_of_disk(run: PhaseMetrics, stores: Sequence[Store]) -> float:
     """Estimate the fraction of read time that is spent loading blocks after cache misses.
 
     RocksDB's mean block read time covers up to a minute, so the readers' off-CPU time is also considered, unless the
@@ -482,7 +482,7 @@ def _debt_grows(store: Store) -> bool:
     return store.seconds >= 20 and is_rising and late - early >= max(128, store.seconds) * _MIB
 
 
-def _hot_keys(run: Figures) -> str:
+def _hot_keys(run: PhaseMetrics) -> str:
     """Describe the hot keys if up to ten keys get most requests. YCSB's skewed distributions give them at most 40 %."""
     if run.keys is None or run.keys.samples < 50:
         return ""
@@ -494,7 +494,7 @@ def _hot_keys(run: Figures) -> str:
     return f"{len(hot)} keys get {together:.0%} of the requests, {first}" if hot[1:] else f"{first} of the requests"
 
 
-def named(run: Figures, stores: Sequence[int]) -> str:
+def named(run: PhaseMetrics, stores: Sequence[int]) -> str:
     if len(stores) == 1:
         addresses = {**{store.id: store.address for store in run.stores}, **run.summary.stores}
         return f"store {stores[0]}" + (f" at {addresses[stores[0]]}" if stores[0] in addresses else "")

@@ -135,17 +135,17 @@ class _Source:
     def scrape(self) -> None:
         began_s = time.time()
         try:
-            figures = parse(self.get("/metrics"))
+            metrics = parse(self.get("/metrics"))
         except (OSError, HTTPException, ValueError) as error:
             reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
             return
-        if figures and is_on_this_machine(self.store.address):
-            figures |= machine_ticks()
+        if metrics and is_on_this_machine(self.store.address):
+            metrics |= machine_ticks()
         with self._lock:
             half_s = (time.time() - began_s) / 2
-            self._growth.add(began_s + half_s, figures, half_s)
-            self._problem = "" if figures else f"{self._address}: no metrics of TiKV"
+            self._growth.add(began_s + half_s, metrics, half_s)
+            self._problem = "" if metrics else f"{self._address}: no metrics of TiKV"
 
     def result(self, origin_s: float) -> Store:
         with self._lock:

@@ -18,13 +18,13 @@ from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.figures import Figures
+    from ycsbpy.diagnosis.figures import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import Counters, Setup
 
     Spent = dict[Call, dict[str, float]]
 
-__all__ = ["FEWEST", "TOLERANCE", "ServerFigures"]
+__all__ = ["FEWEST", "TOLERANCE", "ServerMetrics"]
 
 TOLERANCE = 1.25
 FEWEST = 10
@@ -44,13 +44,13 @@ def _is_write(operation: Breakdown) -> bool:
 
 
 @dataclass(frozen=True)
-class ServerFigures:
+class ServerMetrics:
     """The client and server metrics that the diagnosis rules use for databases other than TiKV.
 
     ``spent`` is the result of ``server_time``.
     """
 
-    run: Figures
+    run: PhaseMetrics
     counters: Counters
     setup: Setup
     spent: Spent = field(default_factory=dict)

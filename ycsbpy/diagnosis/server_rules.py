@@ -23,11 +23,11 @@ from ycsbpy.wording import counted, duration
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import Counters
 
-    Rule = Callable[[ServerFigures, Breakdown], Blame | None]
+    Rule = Callable[[ServerMetrics, Breakdown], Blame | None]
 
 __all__ = ["events", "server_causes"]
 
@@ -35,19 +35,19 @@ _NOTABLE_OPERATION = 0.1
 """The minimum fraction of total time for which an operation type is diagnosed."""
 
 
-def _large_results(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def _large_results(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     return call_rules.large_results(server.run, server.calls_of(operation), server.counters.record_bytes)
 
 
-def _round_trips(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def _round_trips(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     return call_rules.round_trips(server.run, server.calls_of(operation))
 
 
-def _slow_network(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def _slow_network(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     return call_rules.slow_network(server.run, operation, server.round_trip_ns)
 
 
-def _client_cpu(server: ServerFigures, _: Breakdown) -> Blame | None:
+def _client_cpu(server: ServerMetrics, _: Breakdown) -> Blame | None:
     return None if (finding := client_cpu(server.run)) is None else Blame(finding)
 
 
@@ -117,7 +117,7 @@ def events(counters: Counters) -> tuple[Finding, ...]:
     return tuple(found)
 
 
-def server_causes(server: ServerFigures) -> list[Blame]:
+def server_causes(server: ServerMetrics) -> list[Blame]:
     """Apply the server diagnosis rules, and return the causes in order of importance."""
     run = server.run
     asked = [each for each in run.breakdowns if each.operation in run.focus] or [
@@ -149,7 +149,7 @@ def _shares(operations: Iterable[Breakdown]) -> list[_Share]:
     return sorted(shares, key=lambda share: -share.ns)
 
 
-def _explained(shares: Sequence[_Share], server: ServerFigures) -> list[Blame]:
+def _explained(shares: Sequence[_Share], server: ServerMetrics) -> list[Blame]:
     """Return the cause of the largest latency component that a rule can explain.
 
     The search continues after finding a saturated client, which may only be a symptom of a busy machine.
@@ -165,7 +165,7 @@ def _explained(shares: Sequence[_Share], server: ServerFigures) -> list[Blame]:
     return causes
 
 
-def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerFigures) -> Blame | None:
+def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerMetrics) -> Blame | None:
     cause = next(filter(None, (rule(server, share.operation) for rule in rules)), None)
     if cause is None:
         return None
@@ -173,7 +173,7 @@ def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerFigures) -> Bl
     return cause._replace(finding=finding, operation=share.operation.operation)
 
 
-def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
+def _cause_of_locks(locks: _Share, server: ServerMetrics) -> list[Blame]:
     """Find out why locks are held so long, by diagnosing the largest other latency component of their holders."""
     holder = server.holder
     if not lock_rules.may_follow_from_calls(server, locks.operation):
@@ -192,7 +192,7 @@ def _cause_of_locks(locks: _Share, server: ServerFigures) -> list[Blame]:
     return [] if cause is None else [cause]
 
 
-def other_traffic(server: ServerFigures) -> Finding | None:
+def other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.run
     in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
@@ -203,7 +203,7 @@ def other_traffic(server: ServerFigures) -> Finding | None:
     return None
 
 
-def busy_machine(server: ServerFigures) -> Finding | None:
+def busy_machine(server: ServerMetrics) -> Finding | None:
     """Detect that the server and client share a saturated machine, so that more clients would not help."""
     run = server.run
     has_its_rate = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)

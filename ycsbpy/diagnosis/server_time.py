@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.server_figures import ServerFigures, Spent
+    from ycsbpy.diagnosis.server_figures import ServerMetrics, Spent
 
 __all__ = ["call_of_command", "calls_with_words", "is_of_driver", "server_time", "timed_sync_ns"]
 
@@ -42,7 +42,7 @@ _TIMERS = {
 """The activity that each time counter measures. Excludes ``sync_s``, because many commits wait for one sync."""
 
 
-def server_time(server: ServerFigures) -> Spent:
+def server_time(server: ServerMetrics) -> Spent:
     """Return each statement's total time in each server activity."""
     spent: Spent = {call: defaultdict(float) for call in server.run.calls}
     _add_statements(spent, server)
@@ -59,7 +59,7 @@ def server_time(server: ServerFigures) -> Spent:
     return spent
 
 
-def _add_statements(spent: Spent, server: ServerFigures) -> None:
+def _add_statements(spent: Spent, server: ServerMetrics) -> None:
     """Add the server's per-statement timings to ``spent``.
 
     If several calls match a statement, they split its time in proportion to their unexplained time. ``select`` and
@@ -90,7 +90,7 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
     return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
 
 
-def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
+def _most_executions(server: ServerMetrics, call: Call, words: str) -> float:
     """Return how often a call can at most have sent a statement. Any excess comes from other programs or shards."""
     if len(call.texts) > 1:
         statements = server.run.summary.calls[call.operation].statements
@@ -101,7 +101,7 @@ def _most_executions(server: ServerFigures, call: Call, words: str) -> float:
     return call.counts.count * server.run.summary.batch * for_a_record
 
 
-def _add_samples(spent: Spent, server: ServerFigures) -> None:
+def _add_samples(spent: Spent, server: ServerMetrics) -> None:
     """Add the sampled time of each activity, except for what the per-statement timings already cover."""
     sampled: Spent = {call: defaultdict(float) for call in spent}
     waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
@@ -119,7 +119,7 @@ def _add_samples(spent: Spent, server: ServerFigures) -> None:
         times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
-def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, ns: float) -> None:
+def _add_timer(spent: Spent, server: ServerMetrics, activity: Activity, ns: float) -> None:
     """Add the part of a time counter that session sampling missed, or misclassified as running."""
     calls = _candidates(server.run.calls, activity, "")
     if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
@@ -130,13 +130,13 @@ def _add_timer(spent: Spent, server: ServerFigures, activity: Activity, ns: floa
         _add_instead_of_work(spent[call], activity, part_ns, server)
 
 
-def _add_instead_of_work(times: dict[str, float], activity: Activity, ns: float, server: ServerFigures) -> None:
+def _add_instead_of_work(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
     if (server.waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
     times[activity] += ns
 
 
-def timed_sync_ns(server: ServerFigures) -> float:
+def timed_sync_ns(server: ServerMetrics) -> float:
     """Return the mean sync duration that the server measured, or 0 if it timed too few syncs."""
     counters = server.counters
     count = counters.of("syncs")
@@ -145,7 +145,7 @@ def timed_sync_ns(server: ServerFigures) -> float:
     return counters.of("sync_s") / count * NS_PER_SECOND if count >= FEWEST else 0.0
 
 
-def _add_syncs(spent: Spent, server: ServerFigures) -> None:
+def _add_syncs(spent: Spent, server: ServerMetrics) -> None:
     """Add the estimated log sync waits of commits. A write waits for any sync in progress, and then for its own."""
     counters, sync_ns = server.counters, timed_sync_ns(server)
     if not sync_ns or server.setup.syncs is False:
@@ -158,7 +158,7 @@ def _add_syncs(spent: Spent, server: ServerFigures) -> None:
             _add_instead_of_work(times, Activity.SYNC, min(call.ns, (1 + busy) * sync_ns * call.counts.count), server)
 
 
-def _add_commands(spent: Spent, server: ServerFigures) -> None:
+def _add_commands(spent: Spent, server: ServerMetrics) -> None:
     """Add execution and queueing time for a single-threaded server, where each command delays all pending calls."""
     run, counters = server.run, server.counters
     rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
@@ -177,7 +177,7 @@ def _add_commands(spent: Spent, server: ServerFigures) -> None:
             spent[call][Activity.LATCH] += ns
 
 
-def is_of_driver(server: ServerFigures, command: str) -> bool:
+def is_of_driver(server: ServerMetrics, command: str) -> bool:
     """Return whether the driver itself may have sent a Redis command, for a built-in workload or key-value calls."""
     has_own_commands = any(counts.statements and not counts.key_calls for counts in server.run.summary.calls.values())
     return not has_own_commands and _OF_RECORDS.fullmatch(command) is not None

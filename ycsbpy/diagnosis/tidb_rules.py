@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.diagnosis.figures import Time
-    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_facts import Store
 
@@ -52,15 +52,15 @@ _SLOWER_THAN_SERVERS = 10
 """The factor by which TiDB's slow-statement threshold exceeds the usual one, because its statements use the network."""
 
 
-def _time(server: ServerFigures, operation: Breakdown, *parts: str) -> Time:
+def _time(server: ServerMetrics, operation: Breakdown, *parts: str) -> Time:
     return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _doubt(server: ServerFigures) -> int:
+def _doubt(server: ServerMetrics) -> int:
     return _WITHOUT_CORES if server.machine_busy >= _NEARLY_FULL else 1
 
 
-def slow_timestamps(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect slow timestamp requests from TiDB to PD, which serves them from memory.
 
     A timestamp should take about one round trip. TiDB does not report this wait for queries, although all except point
@@ -80,21 +80,21 @@ def slow_timestamps(server: ServerFigures, operation: Breakdown) -> Blame | None
     return Blame(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
-def quota(server: ServerFigures, operation: Breakdown) -> Blame:
+def quota(server: ServerMetrics, operation: Breakdown) -> Blame:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
     evidence = f"{share_text(_time(server, operation, 'quota'))} is spent waiting for request units"
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
     return Blame(Finding("resource_group", "Resource group", evidence, advice))
 
 
-def retries(server: ServerFigures, operation: Breakdown) -> Blame:
+def retries(server: ServerMetrics, operation: Breakdown) -> Blame:
     """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = f"{share_text(_time(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
     return Blame(Finding("retries", "Retries", evidence, suspects(*causes, test="See BACKOFF_TYPES in the slow log")))
 
 
-def old_versions(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def old_versions(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.STORE_READ))
     skipped = rows_per_call(server, call, "skipped_rows")
@@ -105,7 +105,7 @@ def old_versions(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return Blame(Finding("old_versions", "Old versions", evidence, advice), call)
 
 
-def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def in_cluster(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Return the most important bottleneck in the TiKV stores or the TiDB nodes."""
     if not server.counters.is_tidb:
         return None
@@ -119,7 +119,7 @@ def in_cluster(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return causes[0] if causes else slow_timestamps(server, operation) or _slow_statement(server, operation)
 
 
-def _slow_commits(server: ServerFigures, operation: Breakdown) -> Finding | None:
+def _slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
     """Detect small commits that take long in the stores."""
     counters, time = server.counters, _time(server, operation, "store_writes")
     commits = counters.of("commits")
@@ -133,7 +133,7 @@ def _slow_commits(server: ServerFigures, operation: Breakdown) -> Finding | None
     return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)
 
 
-def _slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def _slow_statement(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     busy = (Activity.RUNNING, Activity.STORE_READ)
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *busy))
     ns = server.spent_ns(call, *busy)
@@ -147,7 +147,7 @@ def _slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None
     return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
 
 
-def _full_node(server: ServerFigures) -> Finding | None:
+def _full_node(server: ServerMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
     used = {node: cpu_s / counters.seconds for node, cpu_s in counters.by_name("node_cpu_s").items()}
@@ -163,13 +163,13 @@ def _full_node(server: ServerFigures) -> Finding | None:
     return Finding("full_tidb", "TiDB's CPU", evidence, advice, server.run.time_in(*BEHIND).ns)
 
 
-def _slow_syncs(server: ServerFigures) -> Finding | None:
+def _slow_syncs(server: ServerMetrics) -> Finding | None:
     finding = rules.slow_syncs(server.run)
     slowest_ns = max(store.mean_ns("sync") for store in server.run.stores)
     return finding if slowest_ns >= server.slow_sync_ns else None
 
 
-def _slow_store(server: ServerFigures) -> Finding | None:
+def _slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
     run, factor = server.run, max(2, _doubt(server))
     all_ns = sum(
@@ -214,7 +214,7 @@ def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
     return store.mean_ns(kind) + median(ways_ns) if ways_ns and store.count(kind) else store.mean_ns(seen)
 
 
-def _hot_store(server: ServerFigures) -> Finding | None:
+def _hot_store(server: ServerMetrics) -> Finding | None:
     """Detect a store that gets nearly all inserts, or so many requests that they queue.
 
     Stores on one machine share its cores, so there only inserts count: ascending keys go to one Region even if the

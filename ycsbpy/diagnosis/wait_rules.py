@@ -18,7 +18,7 @@ from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Time
-    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = ["cache_misses", "full_pooler", "inner_locks", "slow_replicas", "slow_syncs", "untimed_cache_misses"]
@@ -28,14 +28,14 @@ _COLD_PAGES = 500
 """The approximate number of system pages that a server reads after startup or for new connections."""
 
 
-def _time(server: ServerFigures, operation: Breakdown, part: str) -> Time:
+def _time(server: ServerMetrics, operation: Breakdown, part: str) -> Time:
     """Return one component of an operation's latency, plus its lock waits if the holders were mostly in that
     component."""
     parts = (part, "lock_waits") if server.waits.share_of_holders_in(part) >= _MOSTLY else (part,)
     return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _for_a_commit_ns(server: ServerFigures, operation: Breakdown, part: str) -> float:
+def _for_a_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
     """Return the mean wait per commit in one latency component.
 
     Returns 0 if CPU contention may explain the wait: the machine is saturated, and some operations were fast.
@@ -46,7 +46,7 @@ def _for_a_commit_ns(server: ServerFigures, operation: Breakdown, part: str) -> 
     return server.run.time_in(part).ns * server.run.operations / server.commits
 
 
-def slow_syncs(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def slow_syncs(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect writes that wait for slow log syncs. Without a sync counter, assume at most two syncs per commit."""
     if server.setup.syncs is False:
         return None
@@ -67,7 +67,7 @@ def slow_syncs(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return Blame(Finding("slow_syncs", "Slow log", evidence, advice))
 
 
-def slow_replicas(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def slow_replicas(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect commits that wait long for synchronous replicas."""
     wait_ns = _for_a_commit_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_ns:  # a replica has to receive the write, and to sync it
@@ -79,13 +79,13 @@ def slow_replicas(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return Blame(Finding("slow_replicas", "Slow replica", evidence, advice))
 
 
-def cache_misses(server: ServerFigures, operation: Breakdown) -> Blame:
+def cache_misses(server: ServerMetrics, operation: Breakdown) -> Blame:
     """Report the time that statements wait for pages to be read from disk."""
     time = _time(server, operation, "disk")
     return Blame(misses_in_cache("Cache misses", "pages", _missed(server), time, server.counters.cache_setting))
 
 
-def untimed_cache_misses(server: ServerFigures, _: Breakdown) -> Blame | None:
+def untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Blame | None:
     """Detect at least one cache miss per four records, on a server that does not time its misses."""
     counters = server.counters
     if "miss_s" in counters.growth or not _missed(server):
@@ -95,14 +95,14 @@ def untimed_cache_misses(server: ServerFigures, _: Breakdown) -> Blame | None:
     return Blame(misses_in_cache("Cache misses", "pages", _missed(server), None, counters.cache_setting))
 
 
-def _missed(server: ServerFigures) -> float:
+def _missed(server: ServerMetrics) -> float:
     """Return the server's cache miss ratio, or 0 if it is below 1 %."""
     misses = server.counters.of("misses")
     share = misses / max(1.0, misses, server.counters.of("pages"))
     return share if share >= 0.01 else 0.0
 
 
-def inner_locks(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def inner_locks(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect contention on the server's latches. Skipped on a saturated machine, where holders simply lack CPU."""
     time = _time(server, operation, "queues")
     if not server.waits.samples or time.share < _MOSTLY or server.is_machine_full:
@@ -111,7 +111,7 @@ def inner_locks(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return Blame(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 
-def full_pooler(server: ServerFigures, _: Breakdown) -> Blame | None:
+def full_pooler(server: ServerMetrics, _: Breakdown) -> Blame | None:
     """Detect a connection pooler with far fewer server sessions than there are calls in flight."""
     run, waits = server.run, server.waits
     sessions = waits.sessions + 1  # the sample itself takes one

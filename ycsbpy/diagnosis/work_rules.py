@@ -27,7 +27,7 @@ from ycsbpy.wording import duration
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.server_figures import ServerFigures
+    from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = ["is_slow", "rows_per_call", "scans", "sleep", "slow_command", "slow_statement", "unexplained_time"]
@@ -80,7 +80,7 @@ class _Reads(NamedTuple):
 # ---- scans
 
 
-def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def scans(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect a statement for which the server reads far more rows than the operation needs."""
     counters = server.counters
     calls = sorted(server.calls_of(operation), key=lambda call: -server.spent_ns(call, *_WORKING))
@@ -96,7 +96,7 @@ def scans(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return next(filter(None, (_sampled_scan(server, call) for call in calls)), None)
 
 
-def _by_table(server: ServerFigures, counter: str) -> dict[str, float]:
+def _by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     """Return a counter's value for each table. Numbered tables are summed if the statements name them as a group."""
     sums: dict[str, float] = {}
     for table, value in server.counters.by_name(counter).items():
@@ -106,7 +106,7 @@ def _by_table(server: ServerFigures, counter: str) -> dict[str, float]:
     return sums
 
 
-def rows_per_call(server: ServerFigures, call: Call, counter: str) -> float:
+def rows_per_call(server: ServerMetrics, call: Call, counter: str) -> float:
     """Return the mean per execution of one of the server's per-statement row counters."""
     counters, calls = server.counters, server.run.calls
     ours = {words: rows for words, rows in counters.by_name(counter).items() if call in calls_with_words(calls, words)}
@@ -115,7 +115,7 @@ def rows_per_call(server: ServerFigures, call: Call, counter: str) -> float:
     return max((rows / (counters.of(f"executions:{words}") or 1) for words, rows in ours.items()), default=0.0)
 
 
-def _counted_scan(server: ServerFigures, call: Call) -> Blame | None:
+def _counted_scan(server: ServerMetrics, call: Call) -> Blame | None:
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
     if rows < max(_MANY_ROWS * call.counts.count, _WASTEFUL * _rows_used(server, call)):
@@ -126,7 +126,7 @@ def _counted_scan(server: ServerFigures, call: Call) -> Blame | None:
     return _wasteful_reads(server, call, _Reads(rows, call.counts.count if table else None, table))
 
 
-def _unblocked_ns(server: ServerFigures, *calls: Call) -> float:
+def _unblocked_ns(server: ServerMetrics, *calls: Call) -> float:
     """Return the time of these calls minus their known waits, which bounds the server's work on them."""
     return sum(call.ns - server.spent_ns(call, *(set(Activity) - set(_WORKING))) for call in calls)
 
@@ -137,7 +137,7 @@ def _names(call: Call, table: str) -> bool:
     return bool(table) and (is_named or call.text.endswith(CUT))
 
 
-def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
+def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
     """Return whether this statement plausibly read the counted rows needlessly, given its count and duration."""
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
@@ -156,7 +156,7 @@ def _fits(server: ServerFigures, call: Call, reads: _Reads) -> bool:
     return reads.scans is None or reads.scans >= _MOSTLY * count or is_uncounted
 
 
-def _is_own_scan(server: ServerFigures, call: Call, rows: float, fastest_ns: float) -> bool:
+def _is_own_scan(server: ServerMetrics, call: Call, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
 
     CPU waits look like work in the samples. So even the fastest call must have had time to read ``rows``, unless the
@@ -171,7 +171,7 @@ def _is_own_scan(server: ServerFigures, call: Call, rows: float, fastest_ns: flo
     return ns >= rows * (_MIN_LOCKED_ROW_NS if _writes(call) else _MIN_INNODB_ROW_NS)
 
 
-def _reads_no_rows(server: ServerFigures, call: Call) -> bool:
+def _reads_no_rows(server: ServerMetrics, call: Call) -> bool:
     """Return whether a statement only inserts values or commits, with no known trigger."""
     is_insert = _PLAIN_INSERT.match(call.text) if call.text else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _triggers(server, call)
@@ -184,7 +184,7 @@ def _rows_of(call: Call, reads: _Reads) -> float:
     return reads.rows
 
 
-def _rows_used(server: ServerFigures, call: Call) -> float:
+def _rows_used(server: ServerMetrics, call: Call) -> float:
     """Return an upper bound for the rows that a statement's operations returned or changed."""
     counts = server.run.summary.calls.get(call.operation)
     if counts is None:
@@ -192,7 +192,7 @@ def _rows_used(server: ServerFigures, call: Call) -> float:
     return counts.keys_found + (server.counters.of("changed_rows") if counts.bytes_written else 0.0)
 
 
-def _wasteful_reads(server: ServerFigures, call: Call, reads: _Reads) -> Blame:
+def _wasteful_reads(server: ServerMetrics, call: Call, reads: _Reads) -> Blame:
     rows = f"{float(f'{_rows_of(call, reads) / call.counts.count:.2g}'):,.0f}"
     if reads.scans is None:
         evidence = f"the server reads about {rows} rows by an index for each call{_spills(server, call)}"
@@ -210,7 +210,7 @@ def _wasteful_reads(server: ServerFigures, call: Call, reads: _Reads) -> Blame:
     return Blame(Finding("full_scan", "Full scan", evidence, _why_it_scans(call)), call)
 
 
-def _sampled_scan(server: ServerFigures, call: Call) -> Blame | None:
+def _sampled_scan(server: ServerMetrics, call: Call) -> Blame | None:
     """Detect a MongoDB collection scan from sampled query plans.
 
     Every user can see their own plans, whereas the counters need a privilege and cover only the primary.
@@ -259,11 +259,11 @@ def _explain(call: Call) -> str:
     return f"Its {'explain' if call.is_on_documents else 'EXPLAIN'} shows which"
 
 
-def _triggers(server: ServerFigures, call: Call) -> str:
+def _triggers(server: ServerMetrics, call: Call) -> str:
     return ", and the table has triggers" if _writes(call) and "triggers" in (server.setup.layout or "") else ""
 
 
-def _spills(server: ServerFigures, call: Call) -> str:
+def _spills(server: ServerMetrics, call: Call) -> str:
     megabytes = server.counters.of("temporary_bytes") / call.counts.count / 1e6
     return f", and writes {megabytes:.2g} MB of temporary files (work_mem)" if megabytes >= 0.5 else ""
 
@@ -271,7 +271,7 @@ def _spills(server: ServerFigures, call: Call) -> str:
 # ---- slow calls
 
 
-def is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
+def is_slow(server: ServerMetrics, call: Call, ns: float) -> bool:
     """Return whether a statement with total time ``ns`` is inherently slow, not merely queued.
 
     That holds if even the fastest operation is slow, or if the calls would be slow had they all shared one core.
@@ -290,7 +290,7 @@ def is_slow(server: ServerFigures, call: Call, ns: float) -> bool:
     )
 
 
-def slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def slow_statement(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect a statement that runs long in the server for a reason that no counter shows."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *_WORKING))
     ns = server.spent_ns(call, *_WORKING)
@@ -309,7 +309,7 @@ def slow_statement(server: ServerFigures, operation: Breakdown) -> Blame | None:
     return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
 
 
-def sleep(server: ServerFigures, operation: Breakdown) -> Blame:
+def sleep(server: ServerMetrics, operation: Breakdown) -> Blame:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.SLEEP))
     each_ns = server.spent_ns(call, Activity.SLEEP) / call.counts.count
@@ -320,7 +320,7 @@ def sleep(server: ServerFigures, operation: Breakdown) -> Blame:
     return Blame(Finding("slow_statement", "Slow statement", evidence, advice), call)
 
 
-def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def unexplained_time(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect slow calls that no measurement explains."""
     summary, calls = server.run.summary, server.calls_of(operation)
     call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
@@ -343,7 +343,7 @@ def unexplained_time(server: ServerFigures, operation: Breakdown) -> Blame | Non
     return Blame(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
 
 
-def _stalls(server: ServerFigures, operation: Breakdown) -> str:
+def _stalls(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that stalls take much of an operation type's time, or an empty string."""
     series = server.run.summary.series.get(operation.operation)
     if series is None:
@@ -355,7 +355,7 @@ def _stalls(server: ServerFigures, operation: Breakdown) -> str:
     return text if share >= _STALLED else ""
 
 
-def slow_command(server: ServerFigures, operation: Breakdown) -> Blame | None:
+def slow_command(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect a slow Redis command from the server's command statistics.
 
     Client timings cannot identify it, because Redis runs one command at a time and all others wait.

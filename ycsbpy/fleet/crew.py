@@ -17,7 +17,7 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.live import Live
-from ycsbpy.fleet.member import Figures, WorkerState
+from ycsbpy.fleet.member import WorkerMetrics, WorkerState
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_LOGINS
@@ -106,7 +106,7 @@ class WorkerPool:
         if self._result is not None:
             return self._result
         for worker in self._workers:
-            worker.figures.are_complete = True
+            worker.metrics.are_complete = True
             _send(worker, messages.Finish())
         with self._passing_on(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
@@ -128,7 +128,7 @@ class WorkerPool:
 
     def _order_step(self, order: PhaseOrder) -> None:
         for worker in self._workers:
-            worker.figures, worker.held_back = Figures(), None
+            worker.metrics, worker.held_back = WorkerMetrics(), None
             if worker.lost:
                 worker.document = None
             elif not worker.has_ended:
@@ -242,7 +242,7 @@ class WorkerPool:
                 if now_s - worker.heard_s > limit_s:
                     hint = "" if worker.is_checked else "; perhaps it runs another task"
                     self._lose(worker, f"nothing heard for {limit_s:.0f} s{hint}")
-                elif self._forced_s and now_s - self._forced_s > _GIVE_UP_S and not worker.figures.are_complete:
+                elif self._forced_s and now_s - self._forced_s > _GIVE_UP_S and not worker.metrics.are_complete:
                     self._lose(worker, f"it has not stopped within {_GIVE_UP_S:.0f} s")
 
     # ---- messages
@@ -303,7 +303,7 @@ class WorkerPool:
 
         The start is the common start plus the worker's delay. The wall clock of the worker's machine is ignored.
         """
-        started_wall_ns = self._started_wall_ns + worker.figures.late_ns
+        started_wall_ns = self._started_wall_ns + worker.metrics.late_ns
         document = worker.document
         if document is None:
             return replace(self._running.job.document(self._phases_of_lost(worker, plan)), everything=everything)
@@ -316,7 +316,7 @@ class WorkerPool:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
         phases = (phase for one in self._workers if one.document for phase in one.document.phases)
-        others_ns = max((phase.elapsed_ns for phase in phases), default=worker.figures.end_ns)
+        others_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.end_ns)
         share, wall_ns = _share_of(plan, worker.shard), self._started_wall_ns
         return [worker.summary_of_lost(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)]
 

@@ -67,7 +67,7 @@ class Live:
         if tick.exact is None:
             self._add_unmeasured(worker, tick.progress)
             return
-        worker.figures.add(tick.progress, tick.exact)
+        worker.metrics.add(tick.progress, tick.exact)
         self._window.add(tick.exact.series)
         self._window_inner.add(tick.exact.inner)
         if tick.progress.window is not None:
@@ -94,7 +94,7 @@ class Live:
         waited = 0.0
         while True:
             await asyncio.sleep(_LOOK_S)
-            ends = [one.figures.end_ns for one in self._workers if one.is_busy and not one.figures.are_complete]
+            ends = [one.metrics.end_ns for one in self._workers if one.is_busy and not one.metrics.are_complete]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._shown_ns + NS_PER_SECOND // 2
             waited = waited + _LOOK_S if is_new else 0.0
@@ -105,13 +105,13 @@ class Live:
     def end(self) -> None:
         """Publish the measurements of the final, partial second."""
         if self._stores:
-            self._show(max(self._shown_ns + 1, *(worker.figures.end_ns for worker in self._workers)))
+            self._show(max(self._shown_ns + 1, *(worker.metrics.end_ns for worker in self._workers)))
 
     def _show(self, end_ns: int) -> None:
         start_ns, self._shown_ns = self._shown_ns, end_ns
         series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
         self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
-        progress = reduce(add_fields, filter(None, (worker.figures.progress for worker in self._workers)))
+        progress = reduce(add_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.take(records_by_kind))
         self._target = progress.target

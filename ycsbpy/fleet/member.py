@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ANSWER_S", "SILENT_S", "Figures", "Link", "WorkerState"]
+__all__ = ["ANSWER_S", "SILENT_S", "Link", "WorkerMetrics", "WorkerState"]
 
 ANSWER_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
@@ -64,7 +64,7 @@ class Link(ABC):
 
 
 @dataclass(slots=True)
-class Figures:
+class WorkerMetrics:
     """The measurements received so far from one worker in the measured phase."""
 
     progress: Progress | None = None
@@ -100,7 +100,7 @@ class WorkerState:
     """The worker's barrier request that still awaits a response."""
     held_back: Proceed | None = None
     """The response to the worker's barrier request, queued until the worker's turn to connect."""
-    figures: Figures = field(default_factory=Figures)
+    metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
     document: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None
@@ -121,7 +121,7 @@ class WorkerState:
             return SILENT_S
         if not has_started:
             return ANSWER_S
-        return _SILENT_AT_END_S if self.figures.are_complete else SILENT_S
+        return _SILENT_AT_END_S if self.metrics.are_complete else SILENT_S
 
     def problem_of_loss(self, details: str = "") -> Problem:
         text = f"{self.link.name}: {self.error or self.lost}{details}"
@@ -134,22 +134,22 @@ class WorkerState:
         Operations that the worker may have sent after its last report have an unknown outcome. Operations that were due
         after its loss count as dropped.
         """
-        figures = self.figures
+        metrics = self.metrics
         counts = replace(
-            figures.progress.counts if figures.progress else PhaseCounts(),
+            metrics.progress.counts if metrics.progress else PhaseCounts(),
             started_wall_ns=started_wall_ns,
-            elapsed_ns=figures.end_ns,
-            series=with_total(figures.series.series()),
-            inner=figures.inner.series(),
+            elapsed_ns=metrics.end_ns,
+            series=with_total(metrics.series.series()),
+            inner=metrics.inner.series(),
         )
         lost_ns = round((self.lost_s - started_s) * NS_PER_SECOND)
-        if not figures.are_complete and lost_ns > 0:
+        if not metrics.are_complete and lost_ns > 0:
             counts = replace(counts, begun=max(counts.begun, _most_begun(plan, counts, lost_ns)))
         reported, counts = counts.accounting, counts.cut_off(planned=plan.operations, due=_due(plan, others_ns))
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
             details += f"; it may have sent {counted(unknown, 'more operation')}, whose outcome is unknown"
-        if not figures.are_complete and plan.operations is None and plan.own_target is None:
+        if not metrics.are_complete and plan.operations is None and plan.own_target is None:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"

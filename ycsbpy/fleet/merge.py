@@ -28,7 +28,7 @@ from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import other_warnings, revised
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
+from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted
 
@@ -219,7 +219,7 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
 
 def _kept(problems: Sequence[Problem]) -> list[Problem]:
     """Return the problems that cannot be detected again from the merged metrics."""
-    return [problem for problem in problems if problem.kind not in FOUND_IN_FIGURES]
+    return [problem for problem in problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
 
 
 def without_counts(problem: Problem) -> str:

@@ -15,7 +15,7 @@ from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
 from ycsbpy.report.unfinished import Unfinished, places_for
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.runner.run_problems import FOUND_IN_FIGURES, problems_of
+from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ class Journal(Silent):
             series=self._total,
             inner=self._inner,
             windows=windows,
-            problems=tuple(problem for problem in self._seen if problem.kind not in FOUND_IN_FIGURES),
+            problems=tuple(problem for problem in self._seen if problem.kind not in SUMMARY_PROBLEM_KINDS),
         )
         self._saving = self._thread.submit(self._save, counts, tuple(self._events))
 

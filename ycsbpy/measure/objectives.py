@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Counted",
-    "Figures",
     "Late",
     "Objective",
-    "PartFigures",
+    "PeriodMetrics",
+    "SloMetrics",
     "Timed",
     "Verdict",
     "answered",
@@ -41,7 +41,7 @@ _PATTERN = re.compile(
 )
 _NS = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
 _UNITS = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
-_FIGURES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
+_METRIC_ALIASES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
 _EXAMPLES = "READ.p99<5ms, errors<0.1% or rate>=99%"
 
 
@@ -72,7 +72,7 @@ class Timed(Protocol):
     def response(self) -> Counted | None: ...
 
 
-class Figures(Protocol):
+class SloMetrics(Protocol):
     """The metrics against which an SLO is evaluated. ``Summary`` implements this protocol."""
 
     @property
@@ -86,7 +86,7 @@ class Figures(Protocol):
         """The fraction of the target rate that was reached; ``None`` if no operation was due."""
 
 
-class PartFigures(NamedTuple):
+class PeriodMetrics(NamedTuple):
     """The metrics of a time span within a phase, for evaluating SLOs."""
 
     series: Mapping[str, Timed]
@@ -123,10 +123,10 @@ class Objective:
         written = printable(text.strip(), 60)
         match = _PATTERN.fullmatch(text.strip())
         figure = match["figure"].lower() if match else ""
-        if match is None or not (match["rank"] or figure in _FIGURES):
+        if match is None or not (match["rank"] or figure in _METRIC_ALIASES):
             raise ValueError(f'"{written}" is not an SLO; write for example {_EXAMPLES}')
         kind = _kind(match["kind"])
-        figure = _FIGURES.get(figure) or _percentile(match["rank"])
+        figure = _METRIC_ALIASES.get(figure) or _percentile(match["rank"])
         name = figure if kind == TOTAL else f"{kind}.{figure}"
         value, unit, is_upper = match["value"], match["unit"].lower(), match["sign"] in ("<", "<=", "≤")
         inclusive = match["sign"] not in ("<", ">")
@@ -185,7 +185,7 @@ class Objective:
                 late += latencies.total - latencies.at_or_below(int(self.limit))
         return Late(late, total)
 
-    def judge(self, figures: Figures) -> Verdict:
+    def judge(self, figures: SloMetrics) -> Verdict:
         """Evaluate the SLO against the metrics of a phase, or of a part of it."""
         value = self._value(figures)
         if value is None:
@@ -197,16 +197,16 @@ class Objective:
         met = met or (self.inclusive and value == self.limit)
         return Verdict(self, value, met=met, text=self._sentence(value, met=met))
 
-    def _value(self, figures: Figures) -> float | None:
+    def _value(self, metrics: SloMetrics) -> float | None:
         if self.of_target:
-            return None if figures.target_share is None else 100 * figures.target_share
+            return None if metrics.target_share is None else 100 * metrics.target_share
         if self.figure == "rate":
-            found = figures.series[TOTAL].service.total if TOTAL in figures.series else 0
-            return figures.throughput * (answered(figures.series) / found if found else 1)
+            found = metrics.series[TOTAL].service.total if TOTAL in metrics.series else 0
+            return metrics.throughput * (answered(metrics.series) / found if found else 1)
         if self.figure == "errors":
-            failed, done = self._failed(figures.series)
+            failed, done = self._failed(metrics.series)
             return 100 * failed / done if done else None
-        part = figures.series.get(_spelt(self.kind, figures.series))
+        part = metrics.series.get(_spelt(self.kind, metrics.series))
         return None if part is None else self._latency(_latencies(part))
 
     def _latency(self, latencies: Counted) -> float | None:

@@ -12,7 +12,7 @@ from ycsbpy.wording import clock, counted, duration
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Column", "Figure", "Glance", "columns_of", "main_figures", "over_time"]
+__all__ = ["Column", "Glance", "HeadlineMetric", "columns_of", "headline_metrics", "over_time"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class Glance:
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
         """Format the metrics, as in ``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``."""
         return gap.join(
-            f"{one.before}{one.value:>{one.width if aligned else 0}}{one.after}" for one in main_figures(self)
+            f"{one.before}{one.value:>{one.width if aligned else 0}}{one.after}" for one in headline_metrics(self)
         )
 
     def line(self, at_s: float) -> str:
@@ -83,7 +83,7 @@ class Glance:
         return f"{clock(at_s):>7}  {self.text('   ', aligned=True)}"
 
 
-class Figure(NamedTuple):
+class HeadlineMetric(NamedTuple):
     """A formatted headline metric: a ``value`` with its prefix and suffix, and its ``width`` in aligned lines.
 
     ``tone`` selects the style: ``bad``, ``warn``, ``plain`` or ``main``.
@@ -96,17 +96,17 @@ class Figure(NamedTuple):
     tone: str = "main"
 
 
-def main_figures(glance: Glance) -> list[Figure]:
+def headline_metrics(glance: Glance) -> list[HeadlineMetric]:
     """Format the throughput, p50, p99 and error count, which appear above the result table and in log lines."""
-    figures = [
-        Figure("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
-        Figure("p50 ", glance.time(glance.p50_ns), width=6),
-        Figure("p99 ", glance.time(glance.p99_ns), width=6),
-        Figure("", counted(glance.failed, "error"), tone="bad" if glance.failed else "plain"),
+    metrics = [
+        HeadlineMetric("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
+        HeadlineMetric("p50 ", glance.time(glance.p50_ns), width=6),
+        HeadlineMetric("p99 ", glance.time(glance.p99_ns), width=6),
+        HeadlineMetric("", counted(glance.failed, "error"), tone="bad" if glance.failed else "plain"),
     ]
     if glance.not_found:
-        figures.append(Figure("", f"{glance.not_found:,} not found", tone="warn"))
-    return figures
+        metrics.append(HeadlineMetric("", f"{glance.not_found:,} not found", tone="warn"))
+    return metrics
 
 
 class Column(NamedTuple):

@@ -16,7 +16,7 @@ from ycsbpy.measure.windows import Window
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["StageFigures", "mean_target", "stage_figures"]
+__all__ = ["StageFigures", "compute_stage_metrics", "mean_target"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: in
     return due / (end - start)
 
 
-def stage_figures(
+def compute_stage_metrics(
     points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
 ) -> tuple[StageFigures, ...]:
     """Compute the metrics of each stage that has a window. The last stage includes operations that ended after it."""

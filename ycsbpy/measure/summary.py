@@ -30,7 +30,7 @@ from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by 
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.sql_throughput import queries
-from ycsbpy.measure.stage_figures import StageFigures, stage_figures
+from ycsbpy.measure.stage_figures import StageFigures, compute_stage_metrics
 from ycsbpy.measure.window_index import index_of
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -296,7 +296,7 @@ class Summary:
     @property
     def stages(self) -> tuple[StageFigures, ...]:
         """The throughput and the latencies of each stage, if the target rate changed."""
-        return stage_figures(self.targets, self.windows, self.batch)
+        return compute_stage_metrics(self.targets, self.windows, self.batch)
 
     def target_at(self, second: float) -> float | None:
         """Return the target rate at a time since the start; ``None`` without a target."""
@@ -433,8 +433,8 @@ class Summary:
             for name, series in (*window.series.items(), (TOTAL, total)):
                 counts = series.latencies()
                 percentiles_ns = {rank: counts.value_at_percentile(rank) for rank in PERCENTILES}
-                figures = _columns(series, percentiles_ns, window.seconds)
-                points.append({"second": round(window.start_ns / NS_PER_SECOND, 3), "operation": name, **figures})
+                metrics = _columns(series, percentiles_ns, window.seconds)
+                points.append({"second": round(window.start_ns / NS_PER_SECOND, 3), "operation": name, **metrics})
         return points
 
     def merged(self, other: Summary) -> Summary:

@@ -54,11 +54,11 @@ class WindowStats(Window):
 
     def _series(self, name: str) -> WindowSeries:
         stored = (self.stats[key] for key in (name, INTENDED + name) if key in self.stats)
-        return WindowSeries(*(cast("CoarseCounts", _Figures(stats)) for stats in stored))
+        return WindowSeries(*(cast("CoarseCounts", _StatsAsHistogram(stats)) for stats in stored))
 
 
 @dataclass(frozen=True, slots=True)
-class _Figures:
+class _StatsAsHistogram:
     """Emulates a ``CoarseCounts`` histogram from stored statistics. Queries that need the buckets raise an error."""
 
     stats: LatencyStats
@@ -83,8 +83,8 @@ class _Figures:
     def at_or_below(self, value_ns: int) -> int:
         raise _not_stored("the share of slow operations")
 
-    def __add__(self, other: _Figures) -> _Figures:
-        return _Figures(_joined(self.stats, other.stats))
+    def __add__(self, other: _StatsAsHistogram) -> _StatsAsHistogram:
+        return _StatsAsHistogram(_joined(self.stats, other.stats))
 
 
 def _joined(one: LatencyStats, other: LatencyStats) -> LatencyStats:

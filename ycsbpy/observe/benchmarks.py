@@ -25,7 +25,7 @@ MAX_SECONDS = 3600
 QUIET_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""
 LONGEST_NAME = 40
-FIGURES = ("at", "rate", "p50_us", "p99_us")
+METRIC_NAMES = ("at", "rate", "p50_us", "p99_us")
 _Second = tuple[float, float, float | None, float | None]
 
 
@@ -33,7 +33,7 @@ _Second = tuple[float, float, float | None, float | None]
 class _Line:
     """One chart line: the per-second metrics of consecutive benchmarks with the same name.
 
-    Each sample is a benchmark id and the values of ``FIGURES``. ``benchmark`` is the most recent id.
+    Each sample is a benchmark id and the values of ``METRIC_NAMES``. ``benchmark`` is the most recent id.
     """
 
     benchmark: str
@@ -55,9 +55,9 @@ class Benchmarks:
         """Add one second of a benchmark: its ``id`` and ``name``, the time ``at`` in seconds since 1970, ``rate``,
         ``p50_us`` and ``p99_us``. Latencies of 0 mean that nothing succeeded, and are gaps in the chart. Raises
         ``UsageError`` if a value is missing or has the wrong type."""
-        values = [report.get(name) for name in FIGURES]
+        values = [report.get(name) for name in METRIC_NAMES]
         if not all(isinstance(value, int | float) and math.isfinite(value) and value >= 0 for value in values):
-            raise UsageError(f"a report of a benchmark needs {', '.join(FIGURES)} as numbers")
+            raise UsageError(f"a report of a benchmark needs {', '.join(METRIC_NAMES)} as numbers")
         name, benchmark = str(report.get("name", ""))[:LONGEST_NAME], str(report.get("id", ""))
         at, rate, p50, p99 = (float(value) for value in values if value is not None)
         with self._lock:

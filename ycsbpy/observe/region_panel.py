@@ -9,7 +9,7 @@ import re
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import Line, Mark, Panel, figure
+from ycsbpy.report.chart import Line, Mark, Panel, render_chart
 from ycsbpy.wording import clock
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
     panels = [*above, *(panel for panel in (regions_panel(timeline), leaders_panel(timeline)) if panel.says_something)]
     if not panels:
         return ""
-    return figure(
+    return render_chart(
         "regions", "Regions over time", panels, marks(timeline), begin=begin_s, end=end_s, wall_s=timeline.started_at
     )
 

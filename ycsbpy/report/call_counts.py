@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["call_lines", "call_rows", "event_rows", "flow_figures", "flow_lines", "flow_text", "statement_rows"]
+__all__ = ["call_lines", "call_rows", "event_rows", "flow_lines", "flow_text", "statement_rows", "traffic_metrics"]
 
 _NOTABLE_SHARE = 0.05
 """Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
@@ -117,16 +117,16 @@ def flow_lines(summary: Summary) -> list[tuple[str, str]]:
     return lines
 
 
-def flow_figures(counts: CallCounts, seconds: float) -> dict[str, float]:
+def traffic_metrics(counts: CallCounts, seconds: float) -> dict[str, float]:
     """Return the read hit ratio and the MB/s read and written, where they apply."""
-    figures = {}
+    metrics = {}
     asked = counts.keys_found + counts.keys_absent
     if asked and not reads_rows(counts):
-        figures["hit_ratio"] = counts.keys_found / asked
+        metrics["hit_ratio"] = counts.keys_found / asked
     for name, size in (("read_mb_s", counts.bytes_read), ("written_mb_s", counts.bytes_written)):
         if size and seconds:
-            figures[name] = size / 1e6 / seconds
-    return figures
+            metrics[name] = size / 1e6 / seconds
+    return metrics
 
 
 def flow_text(counts: CallCounts, seconds: float) -> str:
@@ -140,7 +140,7 @@ def _in_words(cells: dict[str, str]) -> str:
 
 def _flow_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
     cells = {}
-    for name, value in flow_figures(counts, seconds).items():
+    for name, value in traffic_metrics(counts, seconds).items():
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
             cells[_HIT_RATIO] = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
         elif value >= _NOTABLE_MB_S:

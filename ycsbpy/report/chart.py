@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["BARS_WIDTH", "COLOURS", "Band", "Level", "Line", "Mark", "Panel", "bars", "figure"]
+__all__ = ["BARS_WIDTH", "COLOURS", "Band", "Level", "Line", "Mark", "Panel", "bars", "render_chart"]
 
 COLOURS = 8
 BARS_WIDTH = 0.72
@@ -121,7 +121,7 @@ class _Axes:
         return self.lists.setdefault(tuple(_short_number(at, self.digits) for at in positions), len(self.lists))
 
 
-def figure(
+def render_chart(
     name: str,
     title: str,
     panels: Sequence[Panel],

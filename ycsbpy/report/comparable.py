@@ -23,7 +23,7 @@ __all__ = [
     "server_pairs",
     "server_variable",
     "shared_noise",
-    "throughput_figure",
+    "throughput_metric",
     "without_effect",
 ]
 
@@ -88,21 +88,21 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
     return [(old, new) for old, new in pairs if old is not new]
 
 
-def level_for_servers(variants: Sequence[Variant], figure: str) -> float:
+def level_for_servers(variants: Sequence[Variant], metric: str) -> float:
     """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
-    level = THROUGHPUT_LEVEL if figure in (RATE, "tpmc") else _LATENCY_LEVEL
+    level = THROUGHPUT_LEVEL if metric in (RATE, "tpmc") else _LATENCY_LEVEL
     return level / pairs if (pairs := len(server_pairs(variants))) else LEVEL
 
 
-def shared_noise(variants: Sequence[Variant], figure: str) -> SharedNoise:
+def shared_noise(variants: Sequence[Variant], metric: str) -> SharedNoise:
     """Estimate a metric's run-to-run noise from the repetitions of all variants."""
     variable = server_variable(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
         rows.setdefault(name_of({**variant.values, variable: ""}), []).append(variant)
-    return SharedNoise([each.estimates(figure) for each in row if not each.failures] for row in rows.values())
+    return SharedNoise([each.estimates(metric) for each in row if not each.failures] for row in rows.values())
 
 
-def throughput_figure(variants: Sequence[Variant]) -> str:
+def throughput_metric(variants: Sequence[Variant]) -> str:
     """Return the name of the throughput metric: tpmC if all variants have it, and otherwise the rate."""
     return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else RATE

@@ -117,7 +117,7 @@ def compare_documents(
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
     warnings += changed_statements([each.settings for each in runs])
-    if text := different_hits([Hits.of(each.run) for each in side if each.has_figures] for side in (old, new)):
+    if text := different_hits([Hits.of(each.run) for each in side if each.has_metrics] for side in (old, new)):
         warnings.append(text)
     warnings += _limits_of_clients(runs)
     warnings += _unequal_servers(runs)
@@ -189,12 +189,12 @@ def _rows(
     if len({each.run.phase for each in runs}) > 1 or not kinds:
         raise UsageError("these files have no operations in common; compare runs of the same workload")
     ranks = sorted({*RANKS, *(condition.rank for condition in conditions if condition.rank)})
-    figures = [(TOTAL, None), *((kind, rank) for kind in kinds for rank in ranks)]
-    gated = [figure for figure in figures if any(each.concerns(*figure) for each in conditions)]
+    metrics = [(TOTAL, None), *((kind, rank) for kind in kinds for rank in ranks)]
+    gated = [metric for metric in metrics if any(each.concerns(*metric) for each in conditions)]
     gate_level = rate_level = latency_level = level_of(len(kinds), len(gated))
     if min(len(old), len(new)) > 1:  # for a single run, stricter levels would only magnify the assumed noise
         rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_LEVEL
-        latency_level = _LATENCY_LEVEL / len(figures)
+        latency_level = _LATENCY_LEVEL / len(metrics)
     rows = [_rate_row(TOTAL, old, new, rate_level, conditions)]
     for kind in kinds:
         sides = [[each.latencies(kind, ranks, gate_level, service=service) for each in side] for side in (old, new)]
@@ -232,7 +232,7 @@ def _capacity_rows(
     for each in (*old, *new):
         if each.document.capacity is None:
             raise UsageError(f"{each.name} has no capacity; compare runs with runs, and searches with searches")
-    ours, theirs = ([each for each in side if each.has_figures] for side in (old, new))
+    ours, theirs = ([each for each in side if each.has_metrics] for side in (old, new))
     if not ours:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
     return [_rate_row(CAPACITY, ours, theirs, level_of(1), conditions)] if theirs else []
@@ -258,7 +258,7 @@ def _failure(named: NamedDocument) -> Problem | None:
     """Return the worst problem of a failed run, or a warning if it had tolerated errors."""
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
-    if not named.has_figures:
+    if not named.has_metrics:
         return Problem(named.name, "no rate met the SLOs", ObjectiveMissed.exit_code, Kind.OBJECTIVE_MISSED)
     ended = named.run.accounting
     failed = ended.failed + ended.unknown
@@ -297,15 +297,15 @@ def _limits_of_searches(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    if names := some_of(each.name for each in runs if each.has_figures and is_limited_by_client(each)):
+    if names := some_of(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
     if paths := different_paths((each.name, ClientEngine.of(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
-    generators = dict.fromkeys(max(1, len(each.run.load_generators)) for each in runs if each.has_figures)
+    generators = dict.fromkeys(max(1, len(each.run.load_generators)) for each in runs if each.has_metrics)
     if len(generators) > 1:
         counts = " and ".join(map(str, generators))
         yield f"the runs had {counts} processes (--workers), so a change may be the client's"
-    elif threads := different_engine_threads(each.run for each in runs if each.has_figures):
+    elif threads := different_engine_threads(each.run for each in runs if each.has_metrics):
         yield threads
 
 
@@ -372,8 +372,8 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
 def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
     """Name the statement whose time changed most. Without a significant overall change, it must differ twofold."""
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
-    before = Side.of("before", (each.run for each in old if each.has_figures))
-    now = Side.of("now", (each.run for each in new if each.has_figures))
+    before = Side.of("before", (each.run for each in old if each.has_metrics))
+    now = Side.of("now", (each.run for each in new if each.has_metrics))
     return largest_change([before, now], least_factor=1.1 if is_proven else 2)
 
 

@@ -32,7 +32,7 @@ def old_runs(
     New runs, runs without a result and runs that failed their gate are excluded, unless no others remain.
     """
     known = {_identity(each) for each in new}
-    runs = [each for each in distinct(old) if _identity(each) not in known and each.has_figures] or distinct(old)
+    runs = [each for each in distinct(old) if _identity(each) not in known and each.has_metrics] or distinct(old)
     runs = [each for each in runs if not _FAILED.search(each.name)] or runs
     runs = sorted(runs, key=lambda each: each.started_s)
     return runs[-last:] if last else runs

@@ -48,8 +48,8 @@ def comparison_lines(comparison: Comparison) -> list[str]:
 def comparison_markdown(comparison: Comparison) -> str:
     """Format a comparison as Markdown with a table. Names, labels and error messages are escaped."""
     rows = [f"| {' | '.join(map(_escape_markdown, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
-    for name, *figures in map(cells, comparison.rows + comparison.overall):
-        rows.append(f"| {' | '.join((_escape_markdown(name), *figures))} |")
+    for name, *metrics in map(cells, comparison.rows + comparison.overall):
+        rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
     below = [*(text for text, _ in gate(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
     sentences = _escape_markdown("; ".join(text for text, _ in headline(comparison)))
@@ -104,8 +104,8 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     for speed in (Speed.SLOWER, Speed.FASTER):
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
-        if figures := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
-            yield f"{names}: {speed.value} ({figures})", speed
+        if metrics := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
+            yield f"{names}: {speed.value} ({metrics})", speed
     if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
         return
     if rows[Speed.UNKNOWN]:

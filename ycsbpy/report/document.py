@@ -32,7 +32,7 @@ from ycsbpy.measure.windows import added, json_texts
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, is_private, write_whole
 from ycsbpy.report.schema1 import with_problems
-from ycsbpy.report.summary_json import check_figures, summary_from_json, summary_to_json
+from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -227,7 +227,7 @@ def read_document(path: str) -> Document:
     try:
         document = from_json(read_json(path, _LARGEST), file_name(path))
         for place, phase in enumerate(document.phases):
-            checked(check_figures, phase, "phases", place)
+            checked(validate_summary, phase, "phases", place)
         if document.capacity is not None:
             checked(_check_capacity, document.capacity, "capacity")
     except InvalidFieldError as error:
@@ -236,8 +236,8 @@ def read_document(path: str) -> Document:
 
 
 def _check_capacity(capacity: Capacity) -> None:
-    figures = {Objective.parse(text).figure for text in (capacity.objective, *capacity.objectives)}
-    if figures == {"errors"} or min(capacity.rate, capacity.low, capacity.high or 0, capacity.client_rate) < 0:
+    metrics = {Objective.parse(text).figure for text in (capacity.objective, *capacity.objectives)}
+    if metrics == {"errors"} or min(capacity.rate, capacity.low, capacity.high or 0, capacity.client_rate) < 0:
         raise InvalidFieldError("has an impossible value")
 
 

@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["Figure", "exported", "ordinal", "rendered"]
+__all__ = ["ExportEntry", "exported", "ordinal", "rendered"]
 
-Figure = tuple[str, str, int | float]
+ExportEntry = tuple[str, str, int | float]
 """One entry of Java YCSB's output, as (metric, measurement, value)."""
 
 _RETURNS = {
@@ -35,18 +35,18 @@ _RETURNS = {
 
 def exported(exporter: str, summary: Summary, show: Latency, ranks: Sequence[float]) -> str:
     """Format a phase's metrics for ``exporter`` (``text``, ``json`` or ``jsonarray``), with a final newline."""
-    return rendered(exporter, list(_figures(summary, show, ranks)))
+    return rendered(exporter, list(_summary_entries(summary, show, ranks)))
 
 
-def rendered(exporter: str, figures: Sequence[Figure]) -> str:
+def rendered(exporter: str, entries: Sequence[ExportEntry]) -> str:
     """Format entries for a Java YCSB exporter. As in Java, integers and floats are written differently."""
     if exporter == "text":
-        return "".join(f"[{metric}], {measurement}, {_java_number(value)}\n" for metric, measurement, value in figures)
-    objects = [_object(*figure) for figure in figures]
+        return "".join(f"[{metric}], {measurement}, {_java_number(value)}\n" for metric, measurement, value in entries)
+    objects = [_object(*entry) for entry in entries]
     return f"[ {', '.join(objects)} ]\n" if exporter == "jsonarray" else " ".join(objects) + "\n"
 
 
-def _figures(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterator[Figure]:
+def _summary_entries(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterator[ExportEntry]:
     yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
@@ -62,14 +62,14 @@ def _figures(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterato
         for rank, value in stats.percentiles_ns.items():
             yield name, f"{ordinal(rank)}PercentileLatency(us)", _us(value)
         yield from returns.pop(own_name, [])
-    for figures in returns.values():  # kinds without a successful operation
-        yield from figures
+    for entries in returns.values():  # kinds without a successful operation
+        yield from entries
 
 
-def _returns(series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> dict[str, list[Figure]]:
+def _returns(series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> dict[str, list[ExportEntry]]:
     """Count the operations of each kind by outcome. Java counts only calls of the database, so read-modify-writes are
     omitted."""
-    by_kind: dict[str, list[Figure]] = {}
+    by_kind: dict[str, list[ExportEntry]] = {}
     kinds = sorted({kind_of(name) for name in series} - {OpKind.READ_MODIFY_WRITE.name})
     for kind in kinds:
         for outcome, status in _RETURNS.items():

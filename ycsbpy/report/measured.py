@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.statistics.comparison import Figure
+    from ycsbpy.statistics.comparison import MetricKey
 
 __all__ = ["NamedDocument", "differing", "with_unset_variables"]
 
@@ -74,7 +74,7 @@ class NamedDocument:
         return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:BLOCKS])
 
     @property
-    def has_figures(self) -> bool:
+    def has_metrics(self) -> bool:
         """Whether any operation succeeded, or a capacity search found a rate."""
         if self.document.capacity is not None:
             return bool(self.document.capacity.rate)
@@ -84,7 +84,7 @@ class NamedDocument:
     def run(self) -> Summary:
         """The measured (last) phase. Raises ``UsageError`` if no operation succeeded."""
         phases = self.document.phases
-        if not phases or not (self.has_figures or self.document.capacity):
+        if not phases or not (self.has_metrics or self.document.capacity):
             raise UsageError(f"{self.name}: no operation succeeded in this run, so there is nothing to compare")
         return phases[-1]
 
@@ -148,23 +148,23 @@ class NamedDocument:
 
     def overall(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
         """Estimate the sysbench-style totals: ``mean`` and ``p95``, plus ``tps``, ``qps`` and ``tpmc`` for SQL."""
-        figures, rate = {}, self.rate()
+        metrics, rate = {}, self.rate()
         if self.document.capacity is None:
             error_of_mix = self.run.accounting.ok**-0.5 if len(self.kinds) > 1 else 0.0
             for name, value in throughputs(self.run).items():
                 if value > 0:
                     error = rate.error if name == "tps" else math.hypot(rate.error, error_of_mix)
-                    figures[name] = rate._replace(value=math.log(value), error=error)
+                    metrics[name] = rate._replace(value=math.log(value), error=error)
         p95 = self.latencies(TOTAL, [95.0], level, service=service)[95.0]
         mean_ns = max(1, self.run.glance(service=service).mean_ns)
         mean = average([block.glance(service=service).mean_ns for block in self.blocks] or [mean_ns])
         if math.isinf(p95.error):  # the run has too few operations
             mean = mean._replace(error=math.inf)
-        return {**figures, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
+        return {**metrics, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
 
     def latencies(
         self, kind: str, ranks: Sequence[float], level: float, *, service: bool = False
-    ) -> dict[Figure, Estimate]:
+    ) -> dict[MetricKey, Estimate]:
         """Estimate the latency percentiles and the rate of one kind of operation."""
         whole = self.run.series[kind].latencies(service=service)
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.load_steps import mean_batch
-from ycsbpy.measure.objectives import PartFigures, answered
+from ycsbpy.measure.objectives import PeriodMetrics, answered
 from ycsbpy.measure.progress import Silent
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import added
@@ -109,9 +109,9 @@ class Metrics(Silent):
             records = sum(loaded.values()) if loaded else total.count * batch
             series = {**self._series, TOTAL: total}
             share = answered(series) * batch / self._due if self._due else None
-            figures = PartFigures(series, records * NS_PER_SECOND / last.elapsed_ns, share)
+            period = PeriodMetrics(series, records * NS_PER_SECOND / last.elapsed_ns, share)
             for slo in self._slos:
-                family.add_metric([str(slo)], slo.judge(figures).met)
+                family.add_metric([str(slo)], slo.judge(period).met)
         return family
 
     def _operations(self, phase: str) -> Metric:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.overview import columns_of, main_figures, over_time
+from ycsbpy.measure.overview import columns_of, headline_metrics, over_time
 from ycsbpy.report.details import details
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.why import why_lines
@@ -28,12 +28,12 @@ def html(summary: Summary) -> str:
     rows = [["", *(column.title for column in columns), "p99 over time"]]
     for place, glance in enumerate(glances):
         rows.append([escape(glance.name), *(column.cells[place] for column in columns), _bars(glance)])
-    figures = (f"{one.before}<b>{one.value}</b>{one.after}" for one in main_figures(summary.glance()))
+    metrics = (f"{one.before}<b>{one.value}</b>{one.after}" for one in headline_metrics(summary.glance()))
     stages = stage_rows(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*details(summary), *why_lines(summary))]
     return "".join([
         *(f'<div style="color:#d1242f"><b>{escape(str(problem))}</b></div>' for problem in summary.problems),
-        f'<div style="margin:4px 0">{"&emsp;".join(figures)}</div>',
+        f'<div style="margin:4px 0">{"&emsp;".join(metrics)}</div>',
         _table(rows, numbers=range(1, 1 + len(columns))),
         _table(stages, numbers=range(1, len(stages[0]))) if stages else "",
         _table(pairs),

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["Finished", "Recording", "check_outputs", "final_figures", "recording"]
+__all__ = ["Finished", "Recording", "check_outputs", "format_final_metrics", "recording"]
 
 _Writer = TypeVar("_Writer", bound=IntervalLog | SeriesLogs | HistoryFile | RawLines)
 
@@ -120,7 +120,7 @@ class Recording:
 
     def _write_tables(self, summary: Summary, _done: Finished) -> None:
         if self._settings.tables_file and self._settings.summary:
-            write_file(self._settings.tables_file, final_figures(self._settings, summary, self._show))
+            write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._show))
 
     def give_up(self) -> None:
         """Make ``finish`` and ``close`` stop waiting if the raw output's pipe is blocked. Thread-safe."""
@@ -152,7 +152,7 @@ def recording(settings: OutputSettings, show: Latency, names: Sequence[str] = KI
         made.close()
 
 
-def final_figures(settings: OutputSettings, summary: Summary, show: Latency) -> str:
+def format_final_metrics(settings: OutputSettings, summary: Summary, show: Latency) -> str:
     """Format a phase's metrics in the configured style or exporter format, with a final newline."""
     if settings.exporter != "none":
         return exported(settings.exporter, summary, show, settings.percentiles)

@@ -57,7 +57,7 @@ class RunFacts:
     def of(cls, named: NamedDocument) -> RunFacts:
         document = named.document
         setup = (*measured_servers(document), *client_setup(document))
-        if not named.has_figures:
+        if not named.has_metrics:
             return cls(ClientEngine.of(named), setup=setup, properties=document.config)
         run = named.run
         return cls(

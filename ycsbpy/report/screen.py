@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.overview import Glance, columns_of, main_figures, over_time
+from ycsbpy.measure.overview import Glance, columns_of, headline_metrics, over_time
 from ycsbpy.report.chart import bars
 from ycsbpy.report.details import details, stop_reason
 from ycsbpy.report.stages import stage_lines
@@ -56,7 +56,7 @@ class Result:
         width = options.max_width
         yield notices(self.problems, self.warnings) if self.problems or self.warnings else _ending(self.summary)
         yield ""
-        yield Text("  ").append(_figures(self.summary.glance(service=self.show is Latency.OP)))
+        yield Text("  ").append(_metrics_line(self.summary.glance(service=self.show is Latency.OP)))
         yield ""
         yield _operations(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
         yield ""
@@ -106,8 +106,8 @@ def _ending(summary: Summary) -> Text:
     return Text("✓ ", "bold green").append(f"{word} finished in {seconds(summary.seconds)}{reason}", "bold")
 
 
-def _figures(glance: Glance) -> Text:
-    parts = (Text.assemble(one.before, (one.value, _STYLES[one.tone]), one.after) for one in main_figures(glance))
+def _metrics_line(glance: Glance) -> Text:
+    parts = (Text.assemble(one.before, (one.value, _STYLES[one.tone]), one.after) for one in headline_metrics(glance))
     return Text(_GAP).join(parts)
 
 

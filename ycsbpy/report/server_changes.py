@@ -13,12 +13,12 @@ from ycsbpy.report.comparable import (
     server_pairs,
     server_variable,
     shared_noise,
-    throughput_figure,
+    throughput_metric,
     without_effect,
 )
 from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import Variant, figure_text, name_of
+from ycsbpy.report.variants import Variant, format_metric, name_of
 from ycsbpy.report.winner import limited_by_client
 from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
@@ -37,42 +37,42 @@ class ServerChange(NamedTuple):
     variable: str
     old: Variant
     new: Variant
-    figure: str
+    metric: str
     change: Change | None
     verdict: str
 
     @property
     def is_shown(self) -> bool:
         """Whether the table shows this metric. tpmC replaces the rate there, but not in the CSV file."""
-        return self.figure in (throughput_figure([self.old, self.new]), "p95")
+        return self.metric in (throughput_metric([self.old, self.new]), "p95")
 
 
 def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     """Compare each server's throughput and p95 with the first server's; empty unless the server is varied."""
     variable, pairs = server_variable(variants), server_pairs(variants)
-    with_tpmc = [pair for pair in pairs if throughput_figure(pair) == "tpmc"]
+    with_tpmc = [pair for pair in pairs if throughput_metric(pair) == "tpmc"]
     changes = []
-    for figure, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
+    for metric, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
-            level, noise = level_for_servers(variants, figure), shared_noise(variants, figure)
+            level, noise = level_for_servers(variants, metric), shared_noise(variants, metric)
             for old, new in compared:
-                changes.append(ServerChange(variable, old, new, figure, *_compare(old, new, figure, level, noise)))
+                changes.append(ServerChange(variable, old, new, metric, *_compare(old, new, metric, level, noise)))
     return changes
 
 
-def _compare(old: Variant, new: Variant, figure: str, level: float, noise: SharedNoise) -> tuple[Change | None, str]:
+def _compare(old: Variant, new: Variant, metric: str, level: float, noise: SharedNoise) -> tuple[Change | None, str]:
     if old.failures or new.failures:
         return None, "failed"
-    if figure not in old.figures or figure not in new.figures:
+    if metric not in old.figures or metric not in new.figures:
         return None, "not run"
     if len(by_test([old, new])) > 1 or different_work([old, new]):
         return None, "different work"
     if without_effect([old, new]):
         return None, "no effect"
-    sides, limited = [old.estimates(figure), new.estimates(figure)], limited_by_client([old, new])
+    sides, limited = [old.estimates(metric), new.estimates(metric)], limited_by_client([old, new])
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
         sides = [[run._replace(at_least=False) for run in side] for side in sides]
-    change = compare(sides[0], sides[1], level, more_is_faster=figure != "p95", shared=noise)
+    change = compare(sides[0], sides[1], level, more_is_faster=metric != "p95", shared=noise)
     winner = {Speed.FASTER: new, Speed.SLOWER: old}.get(change.speed)
     if any(variant is not winner for variant in limited):
         return change, "client-limited"
@@ -88,7 +88,7 @@ def change_title(changes: Sequence[ServerChange]) -> str:
 
 def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
     """Yield a sentence that counts the verdicts, for each metric that has several rows."""
-    for title, rows in _by_figure(changes).items():
+    for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
             if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
@@ -102,7 +102,7 @@ def change_table(changes: Sequence[ServerChange]) -> list[list[str]]:
     names = differing([row.new.values for row in changes])
     names = [name for name in changes[0].new.values if name in names]  # in the user's order
     table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]
-    for title, rows in _by_figure(changes).items():
+    for title, rows in _group_by_metric(changes).items():
         if names:
             table.append([title, "", "", "", "", ""])
         table += ([", ".join(row.new.values[name] for name in names) or title, *_cells(row)] for row in rows)
@@ -111,22 +111,22 @@ def change_table(changes: Sequence[ServerChange]) -> list[list[str]]:
 
 def _cells(row: ServerChange) -> list[str]:
     if (change := row.change) is None:
-        sides = (side.figures.get(row.figure) for side in (row.old, row.new))
-        return [*(figure_text(row.figure, each.value) if each else "-" for each in sides), "", "", row.verdict]
+        sides = (side.figures.get(row.metric) for side in (row.old, row.new))
+        return [*(format_metric(row.metric, each.value) if each else "-" for each in sides), "", "", row.verdict]
     return [
-        *(figure_text(row.figure, value) for value in (change.old, change.new)),
+        *(format_metric(row.metric, value) for value in (change.old, change.new)),
         f"{change.change:+z.1%}" if abs(change.change) < 0.1 else change_text(change.change),
         interval_text(change),
         verdict_text(change) if row.verdict == change.speed.value else row.verdict,
     ]
 
 
-def _by_figure(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
+def _group_by_metric(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
     """Group the displayed changes by their metric's title."""
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
-    titles = {**TITLES, RATE: "TPS" if measured and all("tps" in figures for figures in measured) else "Throughput"}
+    titles = {**TITLES, RATE: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput"}
     groups: dict[str, list[ServerChange]] = {}
     for row in changes:
         if row.is_shown:
-            groups.setdefault(titles.get(row.figure, row.figure), []).append(row)
+            groups.setdefault(titles.get(row.metric, row.metric), []).append(row)
     return groups

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.stage_figures import stage_figures
+from ycsbpy.measure.stage_figures import compute_stage_metrics
 from ycsbpy.report.text_table import table_lines
 from ycsbpy.wording import clock, per_second
 
@@ -16,15 +16,15 @@ __all__ = ["stage_lines", "stage_rows"]
 
 def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
     """Return a header and a row of metrics for each stage; empty if the run has no stages."""
-    stages = stage_figures(summary.targets, summary.windows, summary.batch, service=service)
+    stages = compute_stage_metrics(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []
     rows = [["Stage", "until", "mean target", "ops/s", "p50", "p99", "errors", "not found"]]
     for stage in stages:
         total = stage.total
         rates = per_second(stage.target), per_second(total.rate)
-        figures = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
-        rows.append([str(stage.number), clock(round(stage.end_s)), *rates, *figures])
+        metrics = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
+        rows.append([str(stage.number), clock(round(stage.end_s)), *rates, *metrics])
     if any(stage.total.not_found for stage in stages):
         return rows
     return [row[:-1] for row in rows]  # without the column "not found"

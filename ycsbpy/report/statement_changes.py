@@ -82,8 +82,8 @@ def largest_change(sides: Sequence[Side], *, least_factor: float) -> str:
     extremes = [sides[place] for place in sorted({ns.index(min(ns)), ns.index(max(ns))})]
     places = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())
     where = f" ({places[0]})" if places else ""
-    figures = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
-    return f"the time of this call{where} differs most, {figures}: {printable(text, _LONGEST_TEXT)}"
+    values = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
+    return f"the time of this call{where} differs most, {values}: {printable(text, _LONGEST_TEXT)}"
 
 
 def _time_text(side: Side, text: str, both: Sequence[Side]) -> str:

@@ -115,18 +115,18 @@ def cells(row: Row) -> list[str]:
 
 
 def styled(
-    style: str, figures: Sequence[Row], ranks: Sequence[float], *, as_go_ycsb: bool = False, width: int | None = None
+    style: str, rows: Sequence[Row], ranks: Sequence[float], *, as_go_ycsb: bool = False, width: int | None = None
 ) -> list[str]:
     """Format rows as lines in one of go-ycsb's output styles. A table wider than ``width`` is transposed."""
     if style == "json":
-        return [_go_json(figures, ranks) if as_go_ycsb else _json(figures, ranks)]
+        return [_go_json(rows, ranks) if as_go_ycsb else _json(rows, ranks)]
     if style == "table":
-        lines = _table([cells(row) for row in figures], columns(ranks))
+        lines = _table([cells(row) for row in rows], columns(ranks))
         if width is None or len(lines[0]) <= width:
             return lines
-        titles, *turned = zip(columns(ranks), *map(cells, figures), strict=True)
+        titles, *turned = zip(columns(ranks), *map(cells, rows), strict=True)
         return _table(turned, titles)
-    return [_line(row, ranks) for row in figures]
+    return [_line(row, ranks) for row in rows]
 
 
 def _line(row: Row, ranks: Sequence[float]) -> str:
@@ -153,17 +153,17 @@ def _table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> list[str]
     return [rule, f"| {' | '.join(head)} |", rule, *(f"| {' | '.join(line)} |" for line in body), rule]
 
 
-def _go_json(figures: Sequence[Row], ranks: Sequence[float]) -> str:
+def _go_json(rows: Sequence[Row], ranks: Sequence[float]) -> str:
     titles = columns(ranks)
-    objects = [dict(sorted(zip(titles, cells(row), strict=True))) for row in figures]
+    objects = [dict(sorted(zip(titles, cells(row), strict=True))) for row in rows]
     return json.dumps(objects, separators=(",", ":"), ensure_ascii=False)
 
 
-def _json(figures: Sequence[Row], ranks: Sequence[float]) -> str:
+def _json(rows: Sequence[Row], ranks: Sequence[float]) -> str:
     """Return JSON with numbers instead of text, and latencies with three decimal places."""
     titles = columns(ranks)
     objects = []
-    for row in figures:
+    for row in rows:
         stats = row.stats
         latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
         values = (

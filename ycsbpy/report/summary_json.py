@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.recording import LatencyCounts
 
-__all__ = ["check_figures", "summary_from_json", "summary_to_json"]
+__all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 
 declare(Recovery, Verdict, Window)
 
@@ -78,7 +78,7 @@ def _infer_legacy_script_errors(summary: Summary) -> Summary:
     return replace(summary, errors=tuple(errors))
 
 
-def check_figures(summary: Summary) -> None:
+def validate_summary(summary: Summary) -> None:
     """Raise ``InvalidFieldError`` if a summary has impossible values, such as a negative count."""
     possible = {
         "phase": summary.phase in ("load", "warmup", "run"),

@@ -25,7 +25,7 @@ from ycsbpy.measure.problems import (
     worst_first,
 )
 from ycsbpy.measure.sql_throughput import TITLES
-from ycsbpy.report.call_counts import flow_figures, flow_text
+from ycsbpy.report.call_counts import flow_text, traffic_metrics
 from ycsbpy.report.caveats import assumed_spread, detectable_change, different_paths, some_of
 from ycsbpy.report.comparable import by_test, without_effect
 from ycsbpy.report.comparison_rows import OVERALL, change_text
@@ -35,8 +35,8 @@ from ycsbpy.report.model_changes import changed_loads, changed_statements
 from ycsbpy.report.server_changes import ServerChange, change_table, change_title, change_verdicts, server_changes
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import SERVER, Point, Variant, facts_of, figure_text
-from ycsbpy.report.winner import Decision, deciding_figure, decisions, limited_by_client
+from ycsbpy.report.variants import SERVER, Point, Variant, facts_of, format_metric
+from ycsbpy.report.winner import Decision, decisions, limited_by_client, ranking_metric
 from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
@@ -183,11 +183,11 @@ class SweepResult:
         return "\n\n".join("\n".join(part) for part in parts if part)
 
     def _detectable_change(self, runs: int) -> str:
-        is_paced = deciding_figure(self.rows) != RATE  # then the throughput is just the target
+        is_paced = ranking_metric(self.rows) != RATE  # then the throughput is just the target
         if not self._changes:
             changes = [change for each in self._decisions for change in each.close_changes]
             return detectable_change(changes, runs, "p99" if is_paced else "")
-        rows = [each for each in self._changes if each.is_shown and (each.figure == "p95") == is_paced]
+        rows = [each for each in self._changes if each.is_shown and (each.metric == "p95") == is_paced]
         return detectable_change([each.change for each in rows if each.change], runs, "p95" if is_paced else "")
 
     def _problems(self) -> Iterator[Problem]:
@@ -279,25 +279,25 @@ class SweepResult:
                     "label": point.label,
                     "started": _date(point).isoformat("T", "seconds"),
                 }
-            records.append(record | _figures(row))
-        changes = [] if runs else [each for each in self._changes if each.figure != "tpmc"]
+            records.append(record | _variant_columns(row))
+        changes = [] if runs else [each for each in self._changes if each.metric != "tpmc"]
         reasons, scenario_changes = without_effect(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for place, row in enumerate(rows):
-            added = _figure_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
+            added = _metric_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
             if reasons or scenario_changes:
                 added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *scenario_changes]))
             records[place] = empty | records[place] | {name: added[name] for name in added if name not in empty}
         return records
 
 
-def overall_table(result: SweepResult, figures: Sequence[str] = OVERALL) -> list[list[str]]:
+def overall_table(result: SweepResult, metrics: Sequence[str] = OVERALL) -> list[list[str]]:
     """Return the header and rows of a table with TPS, QPS, tpmC, mean and p95; empty if nothing was measured."""
-    names = [name for name in figures if any(name in row.figures for row in result.rows)]
+    names = [name for name in metrics if any(name in row.figures for row in result.rows)]
     title, *labels = (cells[0] for cells in result.table())
     table = [[title, *(TITLES.get(name, name) for name in names)]]
     for label, row in zip(labels, result.rows, strict=True):
-        cells = {name: figure_text(name, figure.value) for name, figure in row.figures.items()}
+        cells = {name: format_metric(name, metric.value) for name, metric in row.figures.items()}
         table.append([label, *(cells.get(name, "-") for name in names)])
     return table if names else []
 
@@ -394,28 +394,28 @@ def _cells(row: Variant) -> list[str]:
     width = f"±{max(half, 0.01):.0%}" if half < 1 else "±?"
     if rate.low and math.isinf(half):
         width = "or more"
-    latencies = (duration(row.figures[figure].value) for figure in ("p50", "p99"))
+    latencies = (duration(row.figures[metric].value) for metric in ("p50", "p99"))
     return [name, runs, per_second(rate.value), width, *latencies, state]
 
 
-def _figures(row: Variant) -> dict[str, object]:
+def _variant_columns(row: Variant) -> dict[str, object]:
     record: dict[str, object] = {"runs": len(row.points), "failed": len(row.failures)}
     record["errors"] = sum(point.errors for point in row.points)
-    record |= _figure_columns(row, [name for name in row.figures if name not in OVERALL])
+    record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL])
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
     if writes := "; ".join(filter(None, dict.fromkeys(write_text(facts_of(each).server) for each in row.points))):
         record["writes"] = writes
-    return record | {name: float(f"{value:.6g}") for name, value in flow_figures(*_calls(row)).items()}
+    return record | {name: float(f"{value:.6g}") for name, value in traffic_metrics(*_calls(row)).items()}
 
 
-def _figure_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
+def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
     record: dict[str, object] = {}
     for name in (name for name in names if name in row.figures):
-        figure = row.figures[name]
+        metric = row.figures[name]
         unit, size = ("", 1.0) if name == RATE or name in TITLES else ("_ms", 1e6)
-        values = {"": figure.value}
+        values = {"": metric.value}
         if name in (RATE, "p99"):
-            values |= {"_low": figure.low, "_high": figure.high}
+            values |= {"_low": metric.low, "_high": metric.high}
         for end, value in values.items():
             record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None
     return record
@@ -427,8 +427,8 @@ def _change_columns(changes: Sequence[ServerChange]) -> dict[str, object]:
         record["baseline"] = each.old.values[each.variable]
         if change := each.change:
             for end, value in (("", change.change), ("_low", change.low), ("_high", change.high)):
-                record[f"{each.figure}_change{end}"] = round(value, 4) if -1 < value < math.inf else None
-        record[f"{each.figure}_verdict"] = each.verdict
+                record[f"{each.metric}_change{end}"] = round(value, 4) if -1 < value < math.inf else None
+        record[f"{each.metric}_verdict"] = each.verdict
     return record
 
 

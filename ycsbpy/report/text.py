@@ -72,5 +72,5 @@ def _table(
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles
-    figures = rows(series, seconds, show, ranks, block_sizes)
-    return styled(settings.style, figures, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)
+    rows = rows(series, seconds, show, ranks, block_sizes)
+    return styled(settings.style, rows, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)

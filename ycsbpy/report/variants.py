@@ -37,7 +37,7 @@ __all__ = [
     "Point",
     "Variant",
     "facts_of",
-    "figure_text",
+    "format_metric",
     "grouped",
     "has_changed_statements",
     "name_of",
@@ -86,7 +86,7 @@ class Point:
         """Summarise a report."""
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
-        if failure is None and not named.has_figures:
+        if failure is None and not named.has_metrics:
             failure = make_problem(Kind.FAILED, "nothing succeeded", RunError.exit_code)
         point = cls(
             file=named.name,
@@ -103,7 +103,7 @@ class Point:
             _made_by=_version_of(document),
             _facts=RunFacts.of(named),
         )
-        if not named.has_figures or (failure and failure.exit_code != ObjectiveMissed.exit_code):
+        if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
         figures = {RATE: named.rate()}
         has_its_rate = point.capacity is None and named.run.target and not named.missed_target
@@ -191,7 +191,7 @@ class Variant:
         return [point.figures[name] for point in self.points if name in point.figures]
 
 
-def figure_text(name: str, value: float) -> str:
+def format_metric(name: str, value: float) -> str:
     """Format the value of a throughput or a latency for a table."""
     return per_second(value) if name == RATE or name in TITLES else duration(value)
 

@@ -12,7 +12,7 @@ from ycsbpy.report.comparable import (
     different_work,
     level_for_servers,
     shared_noise,
-    throughput_figure,
+    throughput_metric,
     without_effect,
 )
 from ycsbpy.report.comparison_rows import change_text
@@ -23,7 +23,7 @@ from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compa
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-__all__ = ["Decision", "deciding_figure", "decisions", "limited_by_client"]
+__all__ = ["Decision", "decisions", "limited_by_client", "ranking_metric"]
 
 _AMOUNT = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
 
@@ -43,7 +43,7 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
     measured = [variant for variant in variants if variant.points and not variant.failures]
     contests = by_test(measured)
     if len(contests) == len(measured) > 1:
-        title = _title(deciding_figure(measured))
+        title = _title(ranking_metric(measured))
         yield Decision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing([variant.values for variant in measured])
     contests = [rivals for rivals in contests if len(rivals) > 1]
@@ -52,12 +52,12 @@ def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
         within = differing([variant.values for variant in rivals])
         test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
         level = 2 * LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
-        figure = throughput_figure(rivals) if deciding_figure(rivals) == RATE else "p99"
-        level = min(level, level_for_servers(variants, figure))  # a winner must not contradict the table of servers
-        yield _decision(rivals, test, figure, level, noise_of(figure))
+        metric = throughput_metric(rivals) if ranking_metric(rivals) == RATE else "p99"
+        level = min(level, level_for_servers(variants, metric))  # a winner must not contradict the table of servers
+        yield _decision(rivals, test, metric, level, noise_of(metric))
 
 
-def deciding_figure(variants: Sequence[Variant]) -> str:
+def ranking_metric(variants: Sequence[Variant]) -> str:
     """Return the metric that ranks the variants: the rate, or the p99 if all have the same target rate."""
     targets = {point.target for variant in variants for point in variant.points if point.figures}
     return "p99" if len(targets) == 1 and None not in targets else RATE
@@ -69,17 +69,17 @@ def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
 
 
 def _decision(
-    rivals: Sequence[Variant], test: Mapping[str, str], figure: str, level: float, noise: SharedNoise
+    rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: SharedNoise
 ) -> Decision:
     def name(variant: Variant) -> str:
         return name_of({name: value for name, value in variant.values.items() if name not in test})
 
-    title = subject = _title(figure)
+    title = subject = _title(metric)
     if test:
         subject += " for " + name_of(test).replace("workload=workload", "workload").replace("workload=", "workload ")
-    by_rate = figure != "p99"
+    by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
-    first, *others = sorted(rivals, key=lambda variant: variant.figures[figure].value, reverse=by_rate)
+    first, *others = sorted(rivals, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
     if reason := different_work(rivals) or without_effect(rivals).get(first.name):
         return Decision(None, f"No best {subject}: {reason}")
     if limited_by_client(others):  # any of them could be ahead with a faster client
@@ -88,11 +88,11 @@ def _decision(
             return Decision(None, f"No best {subject}: the client limited all variants, so each {title} is {bound}")
         text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
         return Decision(None, f"No best {subject}: {text} ({some_of(map(name, limited))})")
-    if unbounded := [each for each in others if any(run.at_least for run in each.estimates(figure))]:
+    if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
         return Decision(None, f"No best {subject}: {text} ({some_of(map(name, unbounded))})")
     changes = [
-        compare(each.estimates(figure), first.estimates(figure), level, more_is_faster=by_rate, shared=noise)
+        compare(each.estimates(metric), first.estimates(metric), level, more_is_faster=by_rate, shared=noise)
         for each in others
     ]
     best = name(first)
@@ -107,8 +107,8 @@ def _decision(
     return Decision(first, text, tuple(_notes_on_extremes(first, rivals)))
 
 
-def _title(figure: str) -> str:
-    return figure if figure == "p99" else "throughput"
+def _title(metric: str) -> str:
+    return metric if metric == "p99" else "throughput"
 
 
 def _syncs(variant: Variant) -> set[bool | None]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_batch
-from ycsbpy.measure.objectives import PartFigures, answered
+from ycsbpy.measure.objectives import PeriodMetrics, answered
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.ops import TOTAL
@@ -52,8 +52,8 @@ class SloMonitor:
         if self._plan.stages:
             target = mean_target(self._plan.target_points, start_ns, end_ns)
         is_due = target is None or target * seconds >= batch
-        figures = PartFigures(series, found / seconds, done / seconds / target if target and is_due else None)
-        self.verdicts = tuple(slo.judge(figures) for slo in self._plan.slos)
+        metrics = PeriodMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
+        self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.
         stands_still = not done and is_due

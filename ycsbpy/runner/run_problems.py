@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 __all__ = [
     "ENOUGH_FAILURES",
     "FOR_A_CACHE",
-    "FOUND_IN_FIGURES",
+    "SUMMARY_PROBLEM_KINDS",
     "after_early_warning",
     "asking",
     "client_is_limit",
@@ -70,7 +70,7 @@ __all__ = [
     "without_more_clients",
 ]
 
-FOUND_IN_FIGURES = (
+SUMMARY_PROBLEM_KINDS = (
     Kind.WRONG_DATA,
     Kind.INTERRUPTED,
     Kind.GAVE_UP,

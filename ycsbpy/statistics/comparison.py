@@ -36,7 +36,7 @@ __all__ = [
     "Change",
     "Counts",
     "Estimate",
-    "Figure",
+    "MetricKey",
     "Range",
     "RunWindows",
     "SharedNoise",
@@ -49,7 +49,7 @@ __all__ = [
 ]
 
 RATE = "rate"
-Figure = str | float
+MetricKey = str | float
 """Identifies a compared metric: ``RATE``, or a percentile from 0 to 100."""
 
 NARROW = 0.1
@@ -177,16 +177,16 @@ def level_of(kinds: int, gated: int = 0) -> float:
 # ---- one run
 
 
-def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[Figure, Estimate]:
+def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
     """Estimate a run's rate and percentiles, with errors that suit the significance ``level``."""
     count = min(BLOCKS, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * block // count for block in range(count + 1))]
     blocks = _Blocks([run.windows[part] for part in parts], run.percentile_ns)
-    figures: dict[Figure, Estimate] = {RATE: average([fmean(run.rates[part]) for part in parts])}
-    figures.update({rank: blocks.estimate(rank, level) for rank in ranks})
+    metrics: dict[MetricKey, Estimate] = {RATE: average([fmean(run.rates[part]) for part in parts])}
+    metrics.update({rank: blocks.estimate(rank, level) for rank in ranks})
     if blocks.total < _LEAST_OPERATIONS:
-        return {figure: estimate._replace(error=math.inf) for figure, estimate in figures.items()}
-    return figures
+        return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
+    return metrics
 
 
 def average(values: Sequence[float]) -> Estimate:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.mysql.driver import MysqlDriver
-    from ycsbpy.databases.tidb.nodes import Figures
+    from ycsbpy.databases.tidb.nodes import NodeMetrics
     from ycsbpy.drivers.capabilities import Watcher
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Summary
@@ -62,8 +62,8 @@ class ClusterWatcher(Silent):
         self._stores: StoreWatcher | None = None
         self._regions: RegionWatcher | None = None
         self._scraped = Scraped()
-        self._first: Mapping[str, Figures] = {}
-        self._last: Mapping[str, Figures] = {}
+        self._first: Mapping[str, NodeMetrics] = {}
+        self._last: Mapping[str, NodeMetrics] = {}
 
     @property
     def servers(self) -> int:

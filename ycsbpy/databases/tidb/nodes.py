@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["Growth", "figures_of", "growth_of", "read_nodes", "registered_nodes", "with_requests"]
+__all__ = ["Growth", "growth_of", "parse_node_metrics", "read_nodes", "registered_nodes", "with_requests"]
 
 _REGISTER = "/tidb/server/info/"
 _TIMEOUT_S = 3.0
@@ -44,7 +44,7 @@ _NAMES = {
 _LINE = re.compile(rf"\n({'|'.join(_NAMES)})(\{{.*\}})? ([0-9.e+-]+)")
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
 
-Figures = Mapping[str, float]
+NodeMetrics = Mapping[str, float]
 
 
 class Growth(NamedTuple):
@@ -53,8 +53,8 @@ class Growth(NamedTuple):
     ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``gap`` names the nodes without data.
     """
 
-    counters: Figures
-    requests: Figures
+    counters: NodeMetrics
+    requests: NodeMetrics
     gap: str
 
 
@@ -69,20 +69,20 @@ def registered_nodes(pd: PdHttp) -> dict[str, str]:
     return nodes
 
 
-def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, Figures]:
+def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMetrics]:
     """Fetch each TiDB node's metrics. They are empty for a node that does not respond."""
 
-    def read(address: str) -> Figures:
+    def read(address: str) -> NodeMetrics:
         is_ours = host_of(address) not in ("localhost", "0.0.0.0") or host_of(pd.address) == "localhost"  # noqa: S104
-        return figures_of(status_page(address, "/metrics", pd.tls, _TIMEOUT_S)) if is_ours else {}
+        return parse_node_metrics(status_page(address, "/metrics", pd.tls, _TIMEOUT_S)) if is_ours else {}
 
     with ThreadPoolExecutor(8) as threads:
         return dict(zip(addresses, threads.map(read, addresses), strict=True))
 
 
-def figures_of(metrics: str) -> Figures:
+def parse_node_metrics(metrics: str) -> NodeMetrics:
     """Parse the required metrics from a node's ``/metrics`` page, excluding TiDB's internal requests."""
-    figures: Counter[str] = Counter()
+    values: Counter[str] = Counter()
     for metric, listed, number in _LINE.findall(f"\n{metrics}"):
         name, labels = _NAMES[metric], dict(_LABEL.findall(listed))
         if name in ("sum", "count"):
@@ -92,11 +92,11 @@ def figures_of(metrics: str) -> Figures:
         elif labels.get("type", "wait") != "wait":  # of PD's commands, only the waits for timestamps
             continue
         with suppress(ValueError):
-            figures.update({name: float(number)})
-    return figures
+            values.update({name: float(number)})
+    return values
 
 
-def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Growth:
+def growth_of(first: Mapping[str, NodeMetrics], last: Mapping[str, NodeMetrics]) -> Growth:
     """Compute the metric deltas between two readings of all nodes."""
     counters: dict[str, float] = {}
     sums: Counter[str] = Counter()
@@ -118,7 +118,7 @@ def growth_of(first: Mapping[str, Figures], last: Mapping[str, Figures]) -> Grow
     return Growth(counters, requests, f"the metrics of TiDB at {', '.join(missing)}" if missing else "")
 
 
-def with_requests(store: Store, requests: Figures) -> Store:
+def with_requests(store: Store, requests: NodeMetrics) -> Store:
     """Return the store with TiDB's request times for it added to its metrics."""
     prefix = f"{store.id}."
     own = {f"tidb.{name.removeprefix(prefix)}": round(n, 6) for name, n in requests.items() if name.startswith(prefix)}

@@ -6,7 +6,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.capacity_curve import answer, higher_rate, rounded_rate
-from ycsbpy.report.chart import Band, Level, Line, Panel, figure
+from ycsbpy.report.chart import Band, Level, Line, Panel, render_chart
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,7 +20,7 @@ def capacity_section(capacity: Capacity) -> str:
     """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""
     reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
     notes = "\n".join(f"<p>{escape(line)}</p>" for line in (*answer(capacity)[1:], *higher_rate(capacity), *reasons))
-    return f"<h2>Latency at each rate</h2>\n{notes}\n{_figure(capacity)}\n<h2>The run at this rate</h2>"
+    return f"<h2>Latency at each rate</h2>\n{notes}\n{_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 
 
 def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
@@ -37,10 +37,10 @@ def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
     levels = [Level(objective.limit / 1e3, str(objective)) for objective in objectives]
     panel = Panel(title, lines, unit="us", log=True, dots=True, levels=levels)
     end = 1.05 * max(line.end for line in lines)
-    return figure("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
+    return render_chart("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
 
-def _figure(capacity: Capacity) -> str:
+def _capacity_chart(capacity: Capacity) -> str:
     """Chart the latency at each tested rate. Empty if no operation succeeded.
 
     Rates that missed an SLO are hollow dots. The SLO's limit is a line, and the capacity's interval is a band.
@@ -60,4 +60,4 @@ def _figure(capacity: Capacity) -> str:
     is_certain = capacity.high is not None and not capacity.stalls
     low, high = (capacity.low, capacity.high or end) if is_certain else (capacity.rate, capacity.rate)
     bands = [Band(low, high, f"{rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
-    return figure("capacity", "Latency at each rate", [panel], begin=0, end=end, axis="rate", bands=bands)
+    return render_chart("capacity", "Latency at each rate", [panel], begin=0, end=end, axis="rate", bands=bands)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import Line, Panel, figure
+from ycsbpy.report.chart import Line, Panel, render_chart
 from ycsbpy.report.comparison_rows import interval_text
 from ycsbpy.report.comparison_text import cells, gate, head, headline
 from ycsbpy.report.page.capacity_chart import overlaid_curves
@@ -61,9 +61,9 @@ def comparison_report(
 
 
 def _cells(row: ComparisonRow) -> list[str]:
-    *figures, verdict = map(escape, cells(row))
+    *values, verdict = map(escape, cells(row))
     kind = _KINDS.get(row.change.speed, "soft")
-    return [*figures, f'<span class="{kind}">{verdict}</span>']
+    return [*values, f'<span class="{kind}">{verdict}</span>']
 
 
 def _kinds(comparison: Comparison) -> list[str]:
@@ -91,7 +91,7 @@ def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[
 
     panels = [panel(kind) for kind in _kinds(comparison)]
     end = max(line.end for each in panels for line in each.lines)
-    return figure("curves", "Latencies of each run", panels, begin=0, end=end, axis="percentile")
+    return render_chart("curves", "Latencies of each run", panels, begin=0, end=end, axis="percentile")
 
 
 def _changes(comparison: Comparison) -> str:
@@ -111,4 +111,4 @@ def _changes(comparison: Comparison) -> str:
     if not panels:
         return ""
     end = 100 - (100 - max(rank for _, rank, _ in rows)) / 2
-    return figure("comparison", "Change of each percentile", panels, begin=0, end=end, axis="percentile")
+    return render_chart("comparison", "Change of each percentile", panels, begin=0, end=end, axis="percentile")

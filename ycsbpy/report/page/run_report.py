@@ -17,9 +17,9 @@ from ycsbpy.report.document import other_warnings, write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
-from ycsbpy.report.page.spectrum_chart import spectrum_figure
+from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import file_page
-from ycsbpy.report.page.time_charts import IMPORTANT, time_figure
+from ycsbpy.report.page.time_charts import IMPORTANT, time_series_chart
 from ycsbpy.report.page.why_section import key_map_section, sessions_section, store_settings, why_section
 from ycsbpy.report.run_facts import client_setup
 from ycsbpy.report.stages import stage_rows
@@ -125,10 +125,10 @@ def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str
     parts = [_operations(summary.glance(), summary.glances()), why_section(summary)]
     if rows := stage_rows(summary):
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
-    if chart := time_figure(f"time{name}", summary, events):
+    if chart := time_series_chart(f"time{name}", summary, events):
         parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
     parts += [sessions_section(summary), _calls(summary), key_map_section(summary), _stores(summary), _errors(summary)]
-    if chart := spectrum_figure(f"spectrum{name}", summary):
+    if chart := percentile_chart(f"spectrum{name}", summary):
         parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])
 

@@ -5,19 +5,19 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import Line, Panel, figure
+from ycsbpy.report.chart import Line, Panel, render_chart
 
 if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["spectrum", "spectrum_figure"]
+__all__ = ["percentile_chart", "spectrum"]
 
 _STEPS = 16
 """The number of points between 90 % and 99 %, between 99 % and 99.9 %, and so on."""
 
 
-def spectrum_figure(name: str, summary: Summary) -> str:
+def percentile_chart(name: str, summary: Summary) -> str:
     """Chart latency by percentile; empty if no operation succeeded.
 
     With a target rate, each kind of operation has two lines: response time and service time.
@@ -34,7 +34,7 @@ def spectrum_figure(name: str, summary: Summary) -> str:
     if not lines:
         return ""
     end = max(line.end for line in lines)
-    return figure(name, "Latency spectrum", [Panel("Latency", lines, unit="us", log=True)], begin=0, end=end,
+    return render_chart(name, "Latency spectrum", [Panel("Latency", lines, unit="us", log=True)], begin=0, end=end,
                   axis="percentile")  # fmt: skip
 
 

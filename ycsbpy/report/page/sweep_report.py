@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.caveats import some_of
-from ycsbpy.report.chart import BARS_WIDTH, Line, Panel, figure
+from ycsbpy.report.chart import BARS_WIDTH, Line, Panel, render_chart
 from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
@@ -19,7 +19,7 @@ from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of, overall_table, with_names_of_servers
 from ycsbpy.report.topics import Topic
 from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
-from ycsbpy.report.winner import deciding_figure
+from ycsbpy.report.winner import ranking_metric
 from ycsbpy.report.write_cost import layout_text, settings_text, short_text, write_text
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
@@ -38,7 +38,7 @@ _INTERVALS = "Vertical lines are 95 % intervals. They assume how much runs diffe
 _NOT_KNOWN = "not known"
 _MOST_COMMANDS = 5
 _LONGEST_TITLE = 110
-_FIGURES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
+_METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _FAR_APART = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
@@ -82,22 +82,22 @@ def sweep_report(result: SweepResult) -> str:
         parts.append(f"<h2>{escape(change_title(changes))}</h2>\n{_table(change_table(changes), 'comparison')}")
         others = overall_table(result, ("qps", "mean", "p50", "p99"))
         rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]
-        figures = _table(rows, "operations") if rows else ""
+        tables = _table(rows, "operations") if rows else ""
     else:
-        figures = _table(result.table(), "operations variants", rare=(1, 4))
+        tables = _table(result.table(), "operations variants", rare=(1, 4))
         if overall := overall_table(result):
-            figures += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
-    figures += _servers(result.rows) + _limits(result.rows)
-    figures += _paragraphs("Database calls", flows_of(result.rows))
+            tables += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
+    tables += _servers(result.rows) + _limits(result.rows)
+    tables += _paragraphs("Database calls", flows_of(result.rows))
     if not result.variants[0].values:
         parts += [
             _over_dates(result.variants),
             "<h2>Each run</h2>" if result.is_trend else "<h2>All runs</h2>",
-            figures,
+            tables,
         ]
     else:
         charts = _over_values(result.variants)
-        parts += [*charts[:1], "<h2>Each variant</h2>", figures, *charts[1:]]
+        parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
         if not result.is_sweep:
             parts.append(_over_dates(result.variants))
     parts.append(_setup(result))
@@ -146,8 +146,8 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
         for at, (name, group) in enumerate(groups.items())
     }
     charts: list[str] = []
-    for name in dict.fromkeys([deciding_figure(variants), *_FIGURES]):
-        panel, title = _panel(series, name, bars=has_bars), f"{_FIGURES[name]} against {axis}"
+    for name in dict.fromkeys([ranking_metric(variants), *_METRIC_TITLES]):
+        panel, title = _panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
         notes = [] if charts else [_INTERVALS]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
@@ -156,7 +156,9 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
         if panel.log and name == RATE:
             notes.append("The scale is logarithmic.")
         note = f'<p class="soft">{" ".join(notes)}</p>\n' if notes else ""
-        chart = figure(f"values-{name}", title, [panel], begin=-0.5, end=len(names) - 0.5, axis="names", names=names)
+        chart = render_chart(
+            f"values-{name}", title, [panel], begin=-0.5, end=len(names) - 0.5, axis="names", names=names
+        )
         charts.append(f"<h2>{escape(title)}</h2>\n{note}{chart}")
     curves = _over_rates(groups if is_numeric[axis] else {variant.name: [variant] for variant in variants})
     return [*charts, f"<h2>Latency against throughput</h2>\n{curves}"]
@@ -176,7 +178,7 @@ def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
     }
     panel = Panel("p99", _lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
     end = 1.05 * max(variant.figures[RATE].value for variant in variants)
-    return figure("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
+    return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
 
 
 def _over_dates(variants: Sequence[Variant]) -> str:
@@ -190,8 +192,8 @@ def _over_dates(variants: Sequence[Variant]) -> str:
     if not dates:
         return ""
     margin = max(1.0, (max(dates) - min(dates)) / 30)
-    panels = [_panel(series, name) for name in _FIGURES]
-    chart = figure("trend", "Trend", panels, begin=min(dates) - margin, end=max(dates) + margin, axis="date")
+    panels = [_panel(series, name) for name in _METRIC_TITLES]
+    chart = render_chart("trend", "Trend", panels, begin=min(dates) - margin, end=max(dates) + margin, axis="date")
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
@@ -201,7 +203,7 @@ def _panel(series: _Series, name: str, *, bars: bool = False) -> Panel:
         return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
     is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _FAR_APART * min(rates)
-    return Panel(_FIGURES[name], lines, log=is_wide, dots=True, bars=bars)
+    return Panel(_METRIC_TITLES[name], lines, log=is_wide, dots=True, bars=bars)
 
 
 def _lines(series: _Series, name: str) -> list[Line]:

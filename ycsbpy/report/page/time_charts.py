@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
-from ycsbpy.report.chart import Level, Line, Mark, Panel, figure
+from ycsbpy.report.chart import Level, Line, Mark, Panel, render_chart
 from ycsbpy.report.table_regions import regions_of
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["IMPORTANT", "time_figure"]
+__all__ = ["IMPORTANT", "time_series_chart"]
 
 _RANKS = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MOST_VALUES = 100_000
@@ -30,7 +30,7 @@ _ENOUGH_FOR_P999 = 1000
 """The minimum operations per window for charting the p99.9. With fewer, it is just the maximum."""
 
 
-def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()) -> str:
+def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()) -> str:
     """Chart a phase's throughput and latency over time, with cluster events; empty if it has no windows."""
     if not summary.windows:
         return ""
@@ -41,7 +41,7 @@ def time_figure(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()
     panels += [
         panel for panel in (_errors(windows), _stores(windows), *_inside_stores(summary, windows)) if panel.lines
     ]
-    return figure(
+    return render_chart(
         name,
         "Throughput and latency over time",
         panels,

@@ -12,7 +12,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import PARTS, counters_of
 from ycsbpy.measure.store_facts import overview
 from ycsbpy.measure.waits import NAMES
-from ycsbpy.report.chart import Line, Panel, figure
+from ycsbpy.report.chart import Line, Panel, render_chart
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.why import shown_findings, shown_gap, where_time_went
@@ -68,7 +68,7 @@ def sessions_section(summary: Summary) -> str:
     if not layers:
         return ""
     is_of_this_phase = diagnosis.rate == summary.throughput  # a capacity search diagnoses a different step
-    chart = figure(
+    chart = render_chart(
         f"waits-{summary.phase}-{summary.started_wall_ns}",
         "What the clients' sessions did in the server over time",
         [Panel("Sessions in the server", layers, stacked=True)],
