@@ -100,7 +100,7 @@ def test_drivers_that_cannot_do_what_is_asked_say_why() -> None:
     assert named(checks, "driver tikv-client").state is State.NOTE
     assert "tikv.apiversion: tikv-client supports only V1" in named(checks, "driver tikv-client").text
     assert named(checks, "tikv.driver").state is State.OK
-    assert named(checks, "tikv.driver").facts["driver"] == "native"
+    assert named(checks, "tikv.driver").details["driver"] == "native"
 
 
 def test_no_driver_at_all_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -125,7 +125,7 @@ def test_a_missing_package_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None
 def test_few_open_files_are_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("resource.getrlimit", lambda _which: (256, 512))
     check = checkup.open_files()
-    assert (check.state, check.facts) == (State.WARN, {"soft": 256, "hard": 512})
+    assert (check.state, check.details) == (State.WARN, {"soft": 256, "hard": 512})
     for hard in (4096, resource.RLIM_INFINITY):  # commands raise the soft limit
         monkeypatch.setattr("resource.getrlimit", lambda _which, hard=hard: (256, hard))
         assert checkup.open_files().state is State.OK
@@ -135,8 +135,8 @@ def test_few_open_files_are_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_quota_of_cores_is_a_warning(quota: float | None, warns: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checkup, "cpu_quota", lambda: quota)
     check = checkup.cores()
-    assert check.facts["quota"] == quota
-    assert (check.state is State.WARN) == (warns or check.facts["usable"] == 1)
+    assert check.details["quota"] == quota
+    assert (check.state is State.WARN) == (warns or check.details["usable"] == 1)
 
 
 def test_a_slow_clock_is_a_warning(tmp_path: Path) -> None:
@@ -145,9 +145,9 @@ def test_a_slow_clock_is_a_warning(tmp_path: Path) -> None:
     (tmp_path / "current_clocksource").write_text("tsc\n")
     check = checkup.clock(tmp_path)
     assert check.state is State.OK
-    assert check.facts["clocksource"] == "tsc"
-    assert check.facts["smallest_step_ns"] > 0
-    assert checkup.clock(tmp_path / "none").facts["clocksource"] == ""
+    assert check.details["clocksource"] == "tsc"
+    assert check.details["smallest_step_ns"] > 0
+    assert checkup.clock(tmp_path / "none").details["clocksource"] == ""
 
 
 def test_folders_that_cannot_be_written_are_a_failure(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -155,7 +155,7 @@ def test_folders_that_cannot_be_written_are_a_failure(monkeypatch: pytest.Monkey
     monkeypatch.setattr("os.access", lambda path, mode: access(path, mode) and (mode, path) != (os.W_OK, tmp_path))
     checks = checkup.folders(tmp_path / "not" / "made" / "yet")
     assert (checks[0].state, checks[0].exit_code) == (State.FAIL, 4)
-    assert checks[1].facts["folder"] == tempfile.gettempdir()
+    assert checks[1].details["folder"] == tempfile.gettempdir()
     assert checkup.folders(Path(os.devnull) / ".local")[0].state is State.FAIL
     monkeypatch.setattr("shutil.disk_usage", lambda _path: type("Usage", (), {"free": 5 << 20}))
     assert "only 5 MiB free" in checkup.folders(tmp_path)[1].text
@@ -171,10 +171,10 @@ def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, t
     broken.chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
     checks = checkup.programs()
-    assert named(checks, "tikv-server").facts["version"] == "7.5.1"
-    assert named(checks, "pd-server").facts["version"] == "v7.5.1"
+    assert named(checks, "tikv-server").details["version"] == "7.5.1"
+    assert named(checks, "pd-server").details["version"] == "v7.5.1"
     assert named(checks, "tiup").state is State.WARN
-    assert named(checks, "playground").facts["backend"] == "binaries"
+    assert named(checks, "playground").details["backend"] == "binaries"
 
 
 def test_variables_that_stand_for_nothing_are_a_warning() -> None:

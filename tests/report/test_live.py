@@ -15,7 +15,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
-from ycsbpy.report.live import LiveLine, facts, live_line, stores_line
+from ycsbpy.report.live import LiveLine, format_progress, live_line, stores_line
 
 if TYPE_CHECKING:
     import pytest
@@ -36,7 +36,7 @@ def progress(ended: int = 500, planned: int | None = 2000, seconds: float | None
 
 
 def test_facts_are_complete() -> None:
-    assert facts(progress()) == " 25%   400 ops/s   p99 1.2 ms   1 error   0:06 left"
+    assert format_progress(progress()) == " 25%   400 ops/s   p99 1.2 ms   1 error   0:06 left"
 
 
 def test_the_target_and_missed_objectives_are_shown() -> None:
@@ -45,8 +45,8 @@ def test_the_target_and_missed_objectives_are_shown() -> None:
     assert seen.window is not None
     figures = PeriodMetrics(seen.window.series, 400.0, 500.0)
     seen = replace(seen, target=500.0, objectives=tuple(objective.judge(figures) for objective in objectives))
-    assert "4,000 of 500 ops/s" in facts(replace(seen, batch=10))
-    assert " 400 of 500 ops/s   p99 1.2 ms   1 error   ✗ READ.p99 < 1ms   0:06 left" in facts(seen)
+    assert "4,000 of 500 ops/s" in format_progress(replace(seen, batch=10))
+    assert " 400 of 500 ops/s   p99 1.2 ms   1 error   ✗ READ.p99 < 1ms   0:06 left" in format_progress(seen)
 
 
 def test_stores_are_shown_with_the_slowest_first() -> None:
@@ -62,11 +62,11 @@ def test_stores_are_shown_with_the_slowest_first() -> None:
 
 
 def test_a_time_limit_may_come_first() -> None:
-    assert facts(progress(seconds=4)).endswith("0:02 left")
+    assert format_progress(progress(seconds=4)).endswith("0:02 left")
 
 
 def test_without_an_end_there_is_no_time_left() -> None:
-    assert facts(progress(planned=None)) == "500 done   400 ops/s   p99 1.2 ms   1 error"
+    assert format_progress(progress(planned=None)) == "500 done   400 ops/s   p99 1.2 ms   1 error"
 
 
 def test_nothing_is_drawn_in_a_pipe() -> None:

@@ -73,12 +73,12 @@ class Check:
     name: str
     state: State
     text: str
-    facts: Mapping[str, Any] = field(default_factory=dict)
+    details: Mapping[str, Any] = field(default_factory=dict)
     needed: bool = False
     exit_code: int = 1
 
     def to_json(self) -> dict[str, Any]:
-        return {"name": self.name, "state": str(self.state), "text": self.text, "needed": self.needed, **self.facts}
+        return {"name": self.name, "state": str(self.state), "text": self.text, "needed": self.needed, **self.details}
 
 
 def installed() -> list[Check]:
@@ -196,23 +196,25 @@ def open_files() -> Check:
     except ImportError:
         return Check("open files", State.NOTE, "the limit is unknown on this system")
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    facts = {"soft": soft, "hard": hard}
+    details = {"soft": soft, "hard": hard}
     if hard != resource.RLIM_INFINITY and hard < FILES_WANTED:
         text = f"only {hard}, which is few for many connections; raise the hard limit (ulimit -Hn)"
-        return Check("open files", State.WARN, text, facts)
-    return Check("open files", State.OK, "no limit" if hard == resource.RLIM_INFINITY else f"up to {hard}", facts)
+        return Check("open files", State.WARN, text, details)
+    return Check("open files", State.OK, "no limit" if hard == resource.RLIM_INFINITY else f"up to {hard}", details)
 
 
 def cores() -> Check:
     """Check how many CPU cores this process may use."""
     usable = usable_cpus()
-    facts: dict[str, Any] = {"usable": usable, "present": os.cpu_count(), "quota": cpu_quota()}
-    text = f"{usable} of {facts['present']}"
-    if facts["quota"] is not None and facts["quota"] < usable:
-        return Check("cores", State.WARN, f"{text}, and a quota of {facts['quota']:g}: threads are throttled", facts)
+    details: dict[str, Any] = {"usable": usable, "present": os.cpu_count(), "quota": cpu_quota()}
+    text = f"{usable} of {details['present']}"
+    if details["quota"] is not None and details["quota"] < usable:
+        return Check(
+            "cores", State.WARN, f"{text}, and a quota of {details['quota']:g}: threads are throttled", details
+        )
     if usable == 1:
-        return Check("cores", State.WARN, f"{text}: the client and the servers share one core", facts)
-    return Check("cores", State.OK, text, facts)
+        return Check("cores", State.WARN, f"{text}: the client and the servers share one core", details)
+    return Check("cores", State.OK, text, details)
 
 
 def clock(folder: Path = Path("/sys/devices/system/clocksource/clocksource0")) -> Check:
@@ -225,20 +227,20 @@ def clock(folder: Path = Path("/sys/devices/system/clocksource/clocksource0")) -
     readings = [time.monotonic_ns() for _ in range(READINGS)]
     cost = (readings[-1] - readings[0]) / (READINGS - 1)
     steps = [later - earlier for earlier, later in pairwise(readings) if later > earlier]
-    facts: dict[str, Any] = {
+    details: dict[str, Any] = {
         "clocksource": source,
         "implementation": info.implementation,
         "resolution_ns": round(info.resolution * 1e9),
         "smallest_step_ns": min(steps, default=0),
         "reading_ns": round(cost),
     }
-    text = f"{source or platform.system()}, {info.implementation}, resolution {facts['resolution_ns']} ns, "
-    text += f"smallest step {facts['smallest_step_ns']} ns, {cost:.0f} ns per reading"
+    text = f"{source or platform.system()}, {info.implementation}, resolution {details['resolution_ns']} ns, "
+    text += f"smallest step {details['smallest_step_ns']} ns, {cost:.0f} ns per reading"
     if source in SLOW_CLOCKS:
-        return Check("clock", State.WARN, f"{text}; {source} is slow to read; tsc is faster", facts)
-    if facts["resolution_ns"] > 1_000:
-        return Check("clock", State.WARN, f"{text}; too coarse to measure microseconds", facts)
-    return Check("clock", State.OK, text, facts)
+        return Check("clock", State.WARN, f"{text}; {source} is slow to read; tsc is faster", details)
+    if details["resolution_ns"] > 1_000:
+        return Check("clock", State.WARN, f"{text}; too coarse to measure microseconds", details)
+    return Check("clock", State.OK, text, details)
 
 
 def folders(state: Path) -> list[Check]:
@@ -247,13 +249,13 @@ def folders(state: Path) -> list[Check]:
     for name, folder in (("state folder", state), ("temporary folder", Path(tempfile.gettempdir()))):
         there = next(path for path in (folder, *folder.parents) if os.access(path, os.F_OK))
         free = shutil.disk_usage(there).free
-        facts = {"folder": str(folder), "free_bytes": free}
+        details = {"folder": str(folder), "free_bytes": free}
         if not os.access(there, os.W_OK) or not there.is_dir():  # system accounts have the home /dev/null
-            checks.append(Check(name, State.FAIL, f"{folder} cannot be written", facts, needed=True, exit_code=4))
+            checks.append(Check(name, State.FAIL, f"{folder} cannot be written", details, needed=True, exit_code=4))
         elif free < SPACE_WANTED:
-            checks.append(Check(name, State.WARN, f"{folder}, only {free / (1 << 20):,.0f} MiB free", facts))
+            checks.append(Check(name, State.WARN, f"{folder}, only {free / (1 << 20):,.0f} MiB free", details))
         else:
-            checks.append(Check(name, State.OK, f"{folder}, {free / (1 << 30):,.1f} GiB free", facts))
+            checks.append(Check(name, State.OK, f"{folder}, {free / (1 << 30):,.1f} GiB free", details))
     return checks
 
 
@@ -297,8 +299,8 @@ async def pd(given: tuple[str, ...], config: Config, tls: TlsFiles | None = None
         return [Check("pd", State.FAIL, str(error), needed=True, exit_code=error.exit_code)]
     if located.kind is Kind.EMBEDDED:
         return [Check("pd", State.NOTE, f"{located.why}: load and run would start an embedded cluster")]
-    facts = {"endpoints": list(located.endpoints), **located.facts}
-    checks = [Check("pd", State.OK, located.why, facts, needed=True)]
+    details = {"endpoints": list(located.endpoints), **located.info}
+    checks = [Check("pd", State.OK, located.why, details, needed=True)]
     checks += [Check("pd", State.WARN, warning) for warning in clock_warnings(located.endpoints, tls)]
     return [*checks, _stores(located.endpoints, tls)]
 
@@ -310,12 +312,12 @@ def _stores(endpoints: tuple[str, ...], tls: TlsFiles | None) -> Check:
         listed = [store["store"] for store in PdHttp(endpoints, tls=tls).get("/stores").get("stores") or []]
     except (ClusterError, AttributeError, KeyError, TypeError) as error:
         return Check("stores", State.FAIL, f"cannot read the stores from PD: {error}", needed=True, exit_code=4)
-    facts = {
+    details = {
         "stores": [{key: store.get(key) for key in ("id", "address", "state_name", "version")} for store in listed]
     }
     up = sum(store.get("state_name") == "Up" for store in listed)
     versions = ", ".join(sorted({str(store.get("version") or "?") for store in listed}))
     text = f"{up} of {len(listed)} are Up, version {versions}"
     if not up:
-        return Check("stores", State.FAIL, text, facts, needed=True, exit_code=4)
-    return Check("stores", State.OK if up == len(listed) else State.WARN, text, facts)
+        return Check("stores", State.FAIL, text, details, needed=True, exit_code=4)
+    return Check("stores", State.OK if up == len(listed) else State.WARN, text, details)

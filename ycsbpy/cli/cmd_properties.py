@@ -94,7 +94,7 @@ def _first_sentence(entry: Property) -> str:
 
 
 def _whole(entry: Property) -> list[str]:
-    facts = [
+    details = [
         ("values", kind_text(entry)),
         ("default", f"unset: {entry.unset}" if entry.default is None else _default(entry)),
         ("why", entry.differs),
@@ -107,7 +107,7 @@ def _whole(entry: Property) -> list[str]:
     ]
     width = min(WIDTH, shutil.get_terminal_size().columns) if sys.stdout.isatty() else WIDTH
     lines = [entry.name, *textwrap.wrap(entry.meaning, width)]
-    for title, text in facts:
+    for title, text in details:
         if text:
             lines += textwrap.wrap(text, width, initial_indent=f"  {title:<10}", subsequent_indent=" " * 12)
     return lines

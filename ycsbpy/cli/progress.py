@@ -16,7 +16,7 @@ import click
 
 from ycsbpy.cli.echo import fitted, say
 from ycsbpy.measure.progress import Silent
-from ycsbpy.report.live import facts, live_line
+from ycsbpy.report.live import format_progress, live_line
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -95,7 +95,7 @@ class Lines(Silent):
     def progress(self, progress: Progress) -> None:
         """Print the progress if the next message is due."""
         if self._seldom.due():
-            click.echo(f"{progress.phase.name.lower()}: {facts(progress)}", err=True)
+            click.echo(f"{progress.phase.name.lower()}: {format_progress(progress)}", err=True)
 
     def problem(self, problem: Problem) -> None:
         """Print the problem as a warning."""

@@ -67,13 +67,13 @@ class Located:
     """The cluster that a command will use.
 
     ``endpoints`` are PD's addresses, empty for an embedded cluster that has yet to be started. ``why`` explains the
-    choice in one line. ``facts`` goes into the report, and has ``cluster_id`` and ``version`` if PD was queried.
+    choice in one line. ``info`` goes into the report, and has ``cluster_id`` and ``version`` if PD was queried.
     """
 
     kind: Kind
     endpoints: tuple[str, ...]
     why: str
-    facts: dict[str, Any] = field(default_factory=dict)
+    info: dict[str, Any] = field(default_factory=dict)
 
 
 def running_playground() -> Located | None:
@@ -101,7 +101,7 @@ def running_playground() -> Located | None:
     except ClusterError as error:
         raise ClusterError(f"the playground {tag} ({topology.backend}) is running, but {error}") from None
     located = _at(Kind.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})")
-    return dataclasses.replace(located, facts={**located.facts, "playground": tag, "backend": topology.backend})
+    return dataclasses.replace(located, info={**located.info, "playground": tag, "backend": topology.backend})
 
 
 async def locate(

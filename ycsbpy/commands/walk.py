@@ -243,7 +243,7 @@ class _Walker:
             "endpoints": list(self._playground.endpoints),
             "backend": topology.backend,
             "why": topology.why,
-            **_facts(snapshot),
+            **_snapshot_info(snapshot),
         }
         step.saw = f"{counted(len(snapshot.stores), 'store')}, {_regions(snapshot)}"
 
@@ -284,7 +284,7 @@ class _Walker:
                 last = log_tail(report.with_suffix(".log"), 1).strip()
                 raise ClusterError(f"the workload ended early without a result: {last or 'its log is empty'}")
             during = document.phases[-1]
-        step.facts["during"] = during_facts(during, self.proof.timeline.started_at, joined_s)
+        step.facts["during"] = scale_out_metrics(during, self.proof.timeline.started_at, joined_s)
         ended = during.accounting
         if ended.failed + ended.not_found or not ended.ok:
             first = f"; the first error: {during.errors[0].error}" if during.errors else ""
@@ -325,7 +325,11 @@ class _Walker:
 
     def _judge(self, step: Step, result: VerificationResult) -> None:
         self.proof.timeline.add(Sample.of(result.snapshot))  # so that the chart ends with the state that was checked
-        step.facts |= {**_facts(result.snapshot), **result.verdict.to_json(), "waited_s": round(result.waited_s, 3)}
+        step.facts |= {
+            **_snapshot_info(result.snapshot),
+            **result.verdict.to_json(),
+            "waited_s": round(result.waited_s, 3),
+        }
         if not result.good:
             hint = f"; perhaps {result.verdict.hints[0]}" if result.verdict.hints else ""
             raise ClusterError(f"{result.why}{hint}")
@@ -383,12 +387,12 @@ def _regions(snapshot: Snapshot) -> str:
     return counted(len(snapshot.regions), "Region")
 
 
-def _facts(snapshot: Snapshot) -> dict[str, Any]:
+def _snapshot_info(snapshot: Snapshot) -> dict[str, Any]:
     stores = sorted(snapshot.stores.values(), key=lambda store: store.id)
     return {"regions": len(snapshot.regions), "stores": [store.to_json() for store in stores]}
 
 
-def during_facts(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
+def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
     """Summarize the workload during scale-out: operation counts and service times, in total and per second.
 
     Service times are in microseconds, and ``None`` for a second without successes. ``at_s`` and ``joined_s`` are

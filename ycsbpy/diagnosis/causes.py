@@ -67,11 +67,11 @@ def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "
 def misses_in_cache(title: str, unit: str, missed: float, time: Time | None, setting: str) -> Finding:
     """Build the finding for cache misses. ``missed`` is the miss ratio; ``time`` is ``None`` if misses are not
     timed."""
-    facts = [] if time is None else [f"reading {unit} from disk explains {share_text(time)}"]
+    evidence = [] if time is None else [f"reading {unit} from disk explains {share_text(time)}"]
     if missed:
-        facts.append(f"{missed:.0%} of the {unit} are not in the cache")
+        evidence.append(f"{missed:.0%} of the {unit} are not in the cache")
     advice = f"Raise {setting}, or warm the cache (warmuptime)"
-    return Finding("cache_misses", title, "; ".join(facts), advice, 0.0 if time is None else time.ns)
+    return Finding("cache_misses", title, "; ".join(evidence), advice, 0.0 if time is None else time.ns)
 
 
 def other_clients(others: float, received: float, what: str, of_ns: float) -> Finding | None:

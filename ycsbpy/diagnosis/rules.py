@@ -180,16 +180,16 @@ def conflicts(run: PhaseMetrics) -> Finding | None:
         return None
     keys = _hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
-    facts = [f"latches, locks and retries take {share_text(time)}"] if time.share >= NOTABLE else []
+    evidence = [f"latches, locks and retries take {share_text(time)}"] if time.share >= NOTABLE else []
     if lost:
-        title, facts = "Contention", [lost[0].text, *facts]
+        title, evidence = "Contention", [lost[0].text, *evidence]
     elif met:
-        facts.append(f"{run.operations:,} operations met {met:,} locks and conflicts")
+        evidence.append(f"{run.operations:,} operations met {met:,} locks and conflicts")
     wasted_ns = max(run.service_ns * failed, sum(each.wasted_ns for each in lost)) / run.operations
     return Finding(
         "conflicts",
         title,
-        "; ".join(filter(None, (*facts, keys))),
+        "; ".join(filter(None, (*evidence, keys))),
         FEWER_WRITERS if keys else MEETING_OR_OTHERS,
         max(time.ns, min(wasted_ns, run.service_ns)),
         tuple(store for store in run.served if run.share_of_time([store]) > 0.5),
@@ -356,19 +356,19 @@ def compaction_debt(run: PhaseMetrics) -> Finding | None:
     growing = [store for store in run.stores if _debt_grows(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
     time = run.time(lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0))
-    facts = [f"the stores hold writes back for {share_text(time)}"] if time.share >= NOTABLE else []
+    evidence = [f"the stores hold writes back for {share_text(time)}"] if time.share >= NOTABLE else []
     if growing:
         worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
-        facts.append(
+        evidence.append(
             f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {seconds(worst.seconds)} on "
             f"{named(run, [worst.id])}, so this throughput will not last"
         )
-    if not facts:
+    if not evidence:
         return None
     advice = "Run longer to see the sustained throughput; faster disks or more rocksdb.max-background-jobs raise it"
     stores = tuple(store.id for store in growing)
-    return Finding("compaction_debt", "Compaction debt", "; ".join(facts), advice, time.ns, stores)
+    return Finding("compaction_debt", "Compaction debt", "; ".join(evidence), advice, time.ns, stores)
 
 
 RULES = (

@@ -24,10 +24,10 @@ def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | No
     """Summarise the stores' durability and main settings. ``wanted_replicas`` is PD's configured voters per Region."""
     if not stores:
         return None
-    facts, replicas = overview(stores), min(wanted_replicas, len(stores))
+    info, replicas = overview(stores), min(wanted_replicas, len(stores))
     syncs = None
     if any(store.config for store in stores):
         syncs = all(store.config.get(_SYNC) != "false" for store in stores)
-    deciding = {name: facts[name] for name in (_SYNC,) if name in facts}
-    settings = {name: facts[name] for name in _SETTINGS if name in facts}
+    deciding = {name: info[name] for name in (_SYNC,) if name in info}
+    settings = {name: info[name] for name in _SETTINGS if name in info}
     return Setup(syncs, replicas // 2 + 1 if replicas else 0, replicas, deciding, settings)

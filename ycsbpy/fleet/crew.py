@@ -70,7 +70,7 @@ class WorkerPool:
             worker.link.lost = partial(self._lose, worker)
 
     async def begin(self, job: bytes) -> None:
-        """Send the pickled ``JobFacts`` to the workers and wait until all have validated the job. Re-raises a worker's
+        """Send the pickled ``JobSpec`` to the workers and wait until all have validated the job. Re-raises a worker's
         error."""
         for worker in self._workers:
             await worker.link.open()  # one at a time, for more accurate clock offsets

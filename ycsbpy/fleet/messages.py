@@ -57,7 +57,7 @@ def unpack(data: bytes) -> Any:
 
 
 @dataclass(frozen=True, slots=True)
-class JobFacts:
+class JobSpec:
     """The data from which each worker builds its job."""
 
     command: Command
@@ -77,7 +77,7 @@ class JobFacts:
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """Assigns a shard to a worker. ``job`` is the pickled ``JobFacts``; unpickling it may run user code."""
+    """Assigns a shard to a worker. ``job`` is the pickled ``JobSpec``; unpickling it may run user code."""
 
     job: bytes
     shard: Shard

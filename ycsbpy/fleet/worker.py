@@ -109,12 +109,12 @@ class Worker:
     async def _run_job(self, order: messages.Order) -> Document:
         WORKERS.set(order.shard.count)
         WORKERS_ON_HOST.set(order.workers_on_host)
-        facts = _unpack_job(order)
-        config = facts.config.with_value("shard", str(order.shard), "--workers")
-        job = Job.of(facts.command, facts.database, config, workload=facts.workload, paced=facts.is_search)
+        spec = _unpack_job(order)
+        config = spec.config.with_value("shard", str(order.shard), "--workers")
+        job = Job.of(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
-        job = replace(job, existing_data=facts.existing_data, left_out=facts.left_out)
-        if facts.is_search:
+        job = replace(job, existing_data=spec.existing_data, left_out=spec.left_out)
+        if spec.is_search:
             self._reporter.sends_statements = True
             job = replace(job, search=partial(self._run_steps, job))
         check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
@@ -155,17 +155,17 @@ class Worker:
         return keep_given_table(workload, fresh.with_inserts_from(free)) if free else fresh
 
 
-def _unpack_job(order: messages.Order) -> messages.JobFacts:
+def _unpack_job(order: messages.Order) -> messages.JobSpec:
     try:
-        facts: messages.JobFacts = messages.unpack(order.job)
+        spec: messages.JobSpec = messages.unpack(order.job)
     except Exception as error:
         raise UsageError(f"workers: they cannot import the workload: {_sendable(error)}") from error
-    vars(sys.modules["__main__"]).update(facts.classes_of_main)
-    config = facts.config
+    vars(sys.modules["__main__"]).update(spec.classes_of_main)
+    config = spec.config
     for name, entry in config.properties.items():
         if isinstance(value := config.value(name), str) and config.was_set(name):
             remember(name, value, secret=entry.secret)
-    return facts
+    return spec
 
 
 def _without_sent_windows(document: Document) -> Document:

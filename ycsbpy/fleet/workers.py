@@ -197,7 +197,7 @@ def _config_for_workers(job: Job) -> Config:
 
 def _pack_job(job: Job) -> bytes:
     """Pickle a job for the workers. Raises ``UsageError`` if the workload cannot be pickled."""
-    from ycsbpy.fleet.messages import JobFacts, pack_with_code
+    from ycsbpy.fleet.messages import JobSpec, pack_with_code
 
     config, main = _config_for_workers(job), vars(sys.modules["__main__"])
     named = (job.database, config.text("workload"), str(config.value("tikv.driver")))
@@ -206,7 +206,7 @@ def _pack_job(job: Job) -> bytes:
     is_search = job.search is not None
     try:
         return pack_with_code(
-            JobFacts(job.command, job.database, config, workload, classes, job.existing_data, job.left_out, is_search)
+            JobSpec(job.command, job.database, config, workload, classes, job.existing_data, job.left_out, is_search)
         )
     except Exception as error:  # pickling a user's object can raise anything
         advice = "name it as workload=MODULE:CLASS" if job.has_own_workload else "pass the scenario's file instead"

@@ -96,7 +96,7 @@ async def _run_steps(running: RunningJob, workers: Workers | None, stack: AsyncE
     needs_database = not (is_remote and database.is_named)
     if needs_database:
         await stack.enter_async_context(found(job, database, running.say))
-        running.cluster = database.facts
+        running.cluster = database.cluster_info
     if database.choice.reason:
         running.say(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())

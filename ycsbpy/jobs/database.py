@@ -53,7 +53,7 @@ def database_of(name: str, config: Config, driver: DriverBase | None = None) -> 
 class Database:
     """The target database of a job, with the hooks that the job calls in each step.
 
-    ``given`` is the open driver that the user passed, if any. ``facts`` describes the cluster in the report.
+    ``given`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the report.
     """
 
     def __init__(self, choice: DriverChoice, config: Config, given: Driver | SyncDriver | None = None) -> None:
@@ -61,7 +61,7 @@ class Database:
         self.config = config
         self.given = given
         self.capabilities = capabilities_of(choice.driver_class if given is None else given)
-        self.facts = {"kind": "none"}
+        self.cluster_info = {"kind": "none"}
         self.is_fresh = False
         """Whether the database was started for this command."""
         self._driver: Driver | SyncDriver | None = None

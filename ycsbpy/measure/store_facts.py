@@ -96,7 +96,7 @@ def overview(stores: Sequence[Store]) -> dict[str, str]:
     """Summarise the stores' versions, cores, labels and settings. Values that no store reported are omitted."""
     labels = sorted({name for store in stores for name in store.labels})
     settings = sorted({name for store in stores for name in store.config})
-    facts = {
+    info = {
         "stores": str(len(stores)),
         "version": _together(store.version for store in stores if store.version),
         "build": _together(store.git_hash[:10] for store in stores if store.git_hash),
@@ -108,7 +108,7 @@ def overview(stores: Sequence[Store]) -> dict[str, str]:
             if not _PLACES.search(name)
         },
     }
-    return {name: text for name, text in facts.items() if text}
+    return {name: text for name, text in info.items() if text}
 
 
 def _together(values: Iterable[str]) -> str:

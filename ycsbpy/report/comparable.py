@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.settings import PROPORTIONS
 from ycsbpy.report.caveats import different_hits
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, facts_of, has_changed_statements, name_of
+from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, has_changed_statements, name_of, run_info_of
 from ycsbpy.statistics.comparison import RATE, THROUGHPUT_LEVEL, SharedNoise
 
 if TYPE_CHECKING:
@@ -35,12 +35,12 @@ DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fiel
 def by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
     """Group measured variants by their test and the size of their data."""
     points = [variant.points[-1] for variant in variants]
-    defining = _TEST.union(DATA_SIZE, *(facts_of(point).test_parameters for point in points))
+    defining = _TEST.union(DATA_SIZE, *(run_info_of(point).test_parameters for point in points))
     names = differing([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
     groups: dict[object, list[Variant]] = {}
     for variant, point in zip(variants, points, strict=True):
-        values = ((name, point.settings.get(name)) for name in names if name not in facts_of(point).unused)
+        values = ((name, point.settings.get(name)) for name in names if name not in run_info_of(point).unused)
         groups.setdefault((variant.values.get(WORKLOAD), *values), []).append(variant)
     return list(groups.values())
 
@@ -49,16 +49,16 @@ def different_work(variants: Sequence[Variant]) -> str:
     """Describe how variants of the same test differed in their statements or hit ratios, or return an empty string."""
     if has_changed_statements(variants):
         return "the runs sent different statements"
-    return different_hits([facts_of(point).hits for point in each.points] for each in variants)
+    return different_hits([run_info_of(point).hits for point in each.points] for each in variants)
 
 
 def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
     """Find variants that differ from another only in ineffective settings. Return the reason by variant name."""
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
-    reasons = {name: text for _, point in points.values() for name, text in facts_of(point).unused.items()}
+    reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused.items()}
     groups: dict[object, dict[str, dict[str, str]]] = {}
     for variant, point in points.values():
-        facts, settings = facts_of(point), {**variant.values, **point.settings}
+        facts, settings = run_info_of(point), {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
         # A run reports an unused setting only if the user set it. For defaults, rely on the other runs.
         ignored = facts.unused.keys() | (reasons.keys() - facts.properties.keys())

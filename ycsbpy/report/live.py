@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.ops import Phase
 
-__all__ = ["LiveLine", "event_line", "facts", "live_line", "stores_line"]
+__all__ = ["LiveLine", "event_line", "format_progress", "live_line", "stores_line"]
 
 _TEXT_WIDTH = 78
 """The width of the line without its progress bar."""
@@ -88,7 +88,10 @@ class LiveLine:
         self._lines[:] = [line for line in (stores_line(progress), *map(event_line, progress.events)) if line]
         share = _share(progress)
         self._bars.update(
-            self._task, total=1.0 if share is not None else None, completed=share or 0.0, facts=facts(progress)
+            self._task,
+            total=1.0 if share is not None else None,
+            completed=share or 0.0,
+            facts=format_progress(progress),
         )
         self._bars.refresh()
 
@@ -105,7 +108,7 @@ class LiveLine:
         self._bars.console.print(text, soft_wrap=whole)
 
 
-def facts(progress: Progress) -> str:
+def format_progress(progress: Progress) -> str:
     """Format the progress metrics, such as ``25%   4,012 ops/s   p99 1.2 ms   0 errors   0:21 left``."""
     share = _share(progress)
     parts = [f"{progress.ended:,} done" if share is None else f"{share:4.0%}"]

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.measured import NamedDocument
 
-__all__ = ["RunFacts", "client_setup"]
+__all__ = ["RunInfo", "client_setup"]
 
 
 @dataclass(frozen=True, slots=True)
-class RunFacts:
+class RunInfo:
     """The setup and circumstances of one run, used to check that a sweep's runs are comparable."""
 
     path: ClientEngine = field(default_factory=ClientEngine)
@@ -54,7 +54,7 @@ class RunFacts:
     """The scenario parameters that select the test or the data size."""
 
     @classmethod
-    def of(cls, named: NamedDocument) -> RunFacts:
+    def of(cls, named: NamedDocument) -> RunInfo:
         document = named.document
         setup = (*measured_servers(document), *client_setup(document))
         if not named.has_metrics:

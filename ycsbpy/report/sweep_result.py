@@ -35,7 +35,7 @@ from ycsbpy.report.model_changes import changed_loads, changed_statements
 from ycsbpy.report.server_changes import ServerChange, change_table, change_title, change_verdicts, server_changes
 from ycsbpy.report.statement_changes import Side, largest_change
 from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import SERVER, Point, Variant, facts_of, format_metric
+from ycsbpy.report.variants import SERVER, Point, Variant, format_metric, run_info_of
 from ycsbpy.report.winner import Decision, decisions, limited_by_client, ranking_metric
 from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
 from ycsbpy.statistics.comparison import RATE, Speed, compare
@@ -222,10 +222,10 @@ class SweepResult:
             names = "all variants" if len(crowded) == len(self.rows) else some_of(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield make_problem(Kind.BUSY_MACHINE, f"{names}: {text}")
-        facts = [(row.name, facts_of(point)) for row in self.rows for point in row.points]
-        if unequal := unequal_writes((name, each.server) for name, each in facts if each.has_writes):
+        infos = [(row.name, run_info_of(point)) for row in self.rows for point in row.points]
+        if unequal := unequal_writes((name, each.server) for name, each in infos if each.has_writes):
             yield make_problem(Kind.UNEQUAL_WRITES, unequal)
-        if settings := different_settings([each.server for _, each in facts]):
+        if settings := different_settings([each.server for _, each in infos]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
             yield make_problem(Kind.UNEQUAL_SERVERS, f"they differ in {listed}")
         yield from self._different_paths()
@@ -243,7 +243,7 @@ class SweepResult:
     def _different_paths(self) -> Iterator[Problem]:
         """Yield a warning for each test whose variants ran partly in the native engine and partly in Python."""
         for rivals in by_test([row for row in self.rows if row.figures]):
-            if paths := different_paths((row.name, facts_of(point).path) for row in rivals for point in row.points):
+            if paths := different_paths((row.name, run_info_of(point).path) for row in rivals for point in row.points):
                 yield make_problem(Kind.DIFFERENT_PATHS, paths)
 
     def _scenario_change_warnings(self) -> list[str]:
@@ -349,7 +349,7 @@ def _limits_text(rows: Sequence[Variant]) -> str:
 
 
 def _side(row: Variant) -> Side:
-    runs = [facts_of(point) for point in row.points if point.figures]
+    runs = [run_info_of(point) for point in row.points if point.figures]
     calls, _ = _calls(row)
     blocking = max((run.blocking_command for run in runs), default="")
     return Side(f"with {row.name}", calls, sum(run.operations for run in runs), blocking)
@@ -357,7 +357,7 @@ def _side(row: Variant) -> Side:
 
 def _calls(row: Variant) -> tuple[CallCounts, float]:
     """Return the summed call statistics and total duration of a variant's measured runs."""
-    runs = [facts_of(point) for point in row.points if point.figures]
+    runs = [run_info_of(point) for point in row.points if point.figures]
     return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.seconds for run in runs)
 
 
@@ -403,7 +403,7 @@ def _variant_columns(row: Variant) -> dict[str, object]:
     record["errors"] = sum(point.errors for point in row.points)
     record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL])
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
-    if writes := "; ".join(filter(None, dict.fromkeys(write_text(facts_of(each).server) for each in row.points))):
+    if writes := "; ".join(filter(None, dict.fromkeys(write_text(run_info_of(each).server) for each in row.points))):
         record["writes"] = writes
     return record | {name: float(f"{value:.6g}") for name, value in traffic_metrics(*_calls(row)).items()}
 

@@ -16,7 +16,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import is_limited_by_client
 from ycsbpy.report.measured import differing
 from ycsbpy.report.model_changes import changed_statements
-from ycsbpy.report.run_facts import RunFacts
+from ycsbpy.report.run_facts import RunInfo
 from ycsbpy.report.subject import Subject
 from ycsbpy.report.why import is_too_short
 from ycsbpy.statistics.comparison import RATE, typical
@@ -36,11 +36,11 @@ __all__ = [
     "WORKLOAD",
     "Point",
     "Variant",
-    "facts_of",
     "format_metric",
     "grouped",
     "has_changed_statements",
     "name_of",
+    "run_info_of",
 ]
 
 WORKLOAD = "workload"
@@ -77,7 +77,7 @@ class Point:
     subject: Subject | None = field(default=None, repr=False)
     _made_by: tuple[str, ...] = field(default=(), repr=False)
     """The version of ycsbpy and its property names, which also distinguish builds between two releases."""
-    _facts: RunFacts = field(default_factory=RunFacts, repr=False)
+    _run_info: RunInfo = field(default_factory=RunInfo, repr=False)
     limit_rule: str = field(default="", repr=False)
     """The diagnosis rule that found the bottleneck, if any."""
 
@@ -101,13 +101,13 @@ class Point:
             is_private=document.is_private,
             subject=Subject.of(document),
             _made_by=_version_of(document),
-            _facts=RunFacts.of(named),
+            _run_info=RunInfo.of(named),
         )
         if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
         figures = {RATE: named.rate()}
         has_its_rate = point.capacity is None and named.run.target and not named.missed_target
-        if point._facts.is_limited_by_client and not has_its_rate:
+        if point._run_info.is_limited_by_client and not has_its_rate:
             figures[RATE] = figures[RATE]._replace(at_least=True)
         for kind in (TOTAL, *sorted(named.kinds)):
             found = named.latencies(kind, _RANKS, LEVEL)
@@ -125,9 +125,9 @@ class Point:
         )
 
 
-def facts_of(point: Point) -> RunFacts:
+def run_info_of(point: Point) -> RunInfo:
     """Return a run's internal details, which are not part of the public API."""
-    return point._facts  # noqa: SLF001
+    return point._run_info  # noqa: SLF001
 
 
 def _version_of(document: Document) -> tuple[str, ...]:

@@ -17,7 +17,7 @@ from ycsbpy.report.comparable import (
 )
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import LEVEL, Variant, facts_of, name_of
+from ycsbpy.report.variants import LEVEL, Variant, name_of, run_info_of
 from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def ranking_metric(variants: Sequence[Variant]) -> str:
 
 def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
     """Return the variants with a run in which the client was the bottleneck."""
-    return [each for each in variants if any(facts_of(point).is_limited_by_client for point in each.points)]
+    return [each for each in variants if any(run_info_of(point).is_limited_by_client for point in each.points)]
 
 
 def _decision(
@@ -113,7 +113,7 @@ def _title(metric: str) -> str:
 
 def _syncs(variant: Variant) -> set[bool | None]:
     """Return the distinct values of ``Setup.syncs`` (whether writes wait for a disk sync) in a variant's runs."""
-    return {facts.server.syncs for facts in map(facts_of, variant.points) if facts.server and facts.has_writes}
+    return {info.server.syncs for info in map(run_info_of, variant.points) if info.server and info.has_writes}
 
 
 def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:

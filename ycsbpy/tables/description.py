@@ -182,12 +182,12 @@ class Manifest:
 
     def text(self) -> str:
         """Serialise the manifest as JSON."""
-        facts = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
+        info = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
         signs = {"given": self.given or (), "shared": self.is_shared, "secrets": dict(self.secrets)}
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _PROPERTIES}
         parameters = {"more": more, "schema": self.of_schema}
-        return json.dumps({**FORMAT.marker, **usual, **parameters, **self.of_load, **facts, **signs})
+        return json.dumps({**FORMAT.marker, **usual, **parameters, **self.of_load, **info, **signs})
 
     @property
     def is_scenario(self) -> bool:
@@ -373,5 +373,7 @@ def _with_misses(config: Config, records: int, advice: str) -> Config:
     return config.with_warning(f"the table has only {records:,} of {wanted:,} records, so reads miss as with {flags}")
 
 
-def _raise_contradiction(config: Config, name: str, fact: str) -> NoReturn:
-    raise config.error(name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {fact}")
+def _raise_contradiction(config: Config, name: str, detail: str) -> NoReturn:
+    raise config.error(
+        name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {detail}"
+    )

@@ -111,8 +111,8 @@ async def _loss_of_tables(
         )
     if ownership.missing:
         are_new = not ownership.created.tables.keys() & ownership.missing
-        fact = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
-        return _lost(table, f"{fact} {table.catalog.inventory.names_text(ownership.missing)}")
+        detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
+        return _lost(table, f"{detail} {table.catalog.inventory.names_text(ownership.missing)}")
     if state.condition is Condition.NOT_LOADED and not ownership.has_manifest:
         return TableState(
             Condition.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
@@ -147,5 +147,5 @@ def _written_records(table: Table, config: LoadConfig) -> range:
     return range(first, min(first_missing(parts, first), config.numbered_steps()[-1].numbers.stop))
 
 
-def _lost(table: Table, fact: str) -> TableState:
-    return TableState(Condition.LOST, f"{fact}; {reload_advice(table)}")
+def _lost(table: Table, detail: str) -> TableState:
+    return TableState(Condition.LOST, f"{detail}; {reload_advice(table)}")

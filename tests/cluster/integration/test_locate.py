@@ -72,8 +72,8 @@ def test_what_the_user_says_wins(cluster: MiniCluster) -> None:
     never = Located(Kind.PLAYGROUND, ("x:1",), "not asked")
     found = asyncio.run(locate([cluster.pd_address], playground=lambda: never))
     assert (found.kind, found.endpoints) == (Kind.GIVEN, (cluster.pd_address,))
-    assert found.facts["cluster_id"] == cluster.cluster_id
-    assert found.facts["version"].startswith("v8.5.0")
+    assert found.info["cluster_id"] == cluster.cluster_id
+    assert found.info["version"].startswith("v8.5.0")
 
 
 def test_then_a_playground() -> None:
@@ -85,7 +85,7 @@ def test_then_a_pd_where_go_ycsb_would_look(cluster: MiniCluster) -> None:
     found = asyncio.run(locate([], default=cluster.pd_address))
     assert (found.kind, found.endpoints) == (Kind.FOUND, (cluster.pd_address,))
     assert cluster.pd_address in found.why
-    assert found.facts["cluster_id"] == cluster.cluster_id
+    assert found.info["cluster_id"] == cluster.cluster_id
 
 
 def test_else_none_is_there() -> None:

@@ -243,7 +243,7 @@ def test_real_stores_crash_on_a_playground_too(monkeypatch):
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
     Guard(embedded, print).check_writes()
     with pytest.raises(UsageError, match="crash"):
-        Guard(replace(embedded, facts={"version": "v8.5.0"}), print).check_writes()
+        Guard(replace(embedded, info={"version": "v8.5.0"}), print).check_writes()
 
 
 def test_a_load_that_cannot_fit_is_refused(cluster):

@@ -64,7 +64,7 @@ class EtcdDriver(Driver):
         self._fields = Fields(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.ask, force=config.boolean("force"))
-        self._facts: dict[str, str] = {}
+        self._info: dict[str, str] = {}
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -72,12 +72,12 @@ class EtcdDriver(Driver):
 
     def record_update_hint(self, intent: Intent) -> None:
         if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
-            self._facts["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
+            self._info["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
 
     async def open(self) -> None:
         await self.members.open()
         reached = self.members.reached()
-        self._facts |= {
+        self._info |= {
             "client": f"grpcio {grpc.__version__}",
             "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
             "address": ",".join(member.address for member in reached),
@@ -90,7 +90,7 @@ class EtcdDriver(Driver):
         await self.members.wait_closed()
 
     def describe(self) -> Mapping[str, str]:
-        return self._facts
+        return self._info
 
     def catalog(self) -> EtcdCatalog:
         return self._catalog

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_design"]
 
-_FACTS = """SELECT row_to_json(facts)::text FROM (SELECT
+_TABLE_INFO_QUERY = """SELECT row_to_json(facts)::text FROM (SELECT
 (SELECT partstrat FROM pg_catalog.pg_partitioned_table WHERE partrelid = t.oid) AS partitioning,
 (SELECT count(*) FROM pg_catalog.pg_inherits WHERE inhparent = t.oid) AS children,
 ARRAY(SELECT relname FROM pg_catalog.pg_index JOIN pg_catalog.pg_class AS i ON i.oid = indexrelid
@@ -49,21 +49,21 @@ _PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
 
 async def read_design(connection: SqlConnection, table: str) -> Design:
     """Fetch a table's partitions, indexes and other customisations. ``table`` must be quoted."""
-    ((text,),) = await connection.rows(_FACTS, [table])
-    facts = json.loads(text)
+    ((text,),) = await connection.rows(_TABLE_INFO_QUERY, [table])
+    info = json.loads(text)
     return Design(
-        traits=tuple(_traits(facts)),
-        belongings=tuple(name for name in _BELONGINGS if facts[name]),
-        counts_inserts=bool(facts["partitioning"]) or not facts["children"],
+        traits=tuple(_traits(info)),
+        belongings=tuple(name for name in _BELONGINGS if info[name]),
+        counts_inserts=bool(info["partitioning"]) or not info["children"],
     )
 
 
-def _traits(facts: Mapping[str, Any]) -> Iterator[str]:
-    if facts["partitioning"]:
-        yield f"{counted(facts['children'], 'partition')} by {_PARTITIONING[facts['partitioning']]}"
-    elif facts["children"]:
-        yield counted(facts["children"], "child table")
-    yield from (f"the index {name}" for name in facts["indexes"])
-    yield from dict.fromkeys(facts["options"])
-    yield from (f"the {kind} {facts[kind]}" for kind in ("tablespace", "access method") if facts[kind])
-    yield from (name for name, value in facts.items() if value is True and name not in _BELONGINGS)
+def _traits(info: Mapping[str, Any]) -> Iterator[str]:
+    if info["partitioning"]:
+        yield f"{counted(info['children'], 'partition')} by {_PARTITIONING[info['partitioning']]}"
+    elif info["children"]:
+        yield counted(info["children"], "child table")
+    yield from (f"the index {name}" for name in info["indexes"])
+    yield from dict.fromkeys(info["options"])
+    yield from (f"the {kind} {info[kind]}" for kind in ("tablespace", "access method") if info[kind])
+    yield from (name for name, value in info.items() if value is True and name not in _BELONGINGS)

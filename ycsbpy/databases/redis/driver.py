@@ -104,7 +104,7 @@ class RedisDriver(Driver):
 
     def describe(self) -> Mapping[str, str]:
         size = self._settings.pool_size
-        facts = {
+        info = {
             "client": f"hiredis {hiredis.__version__}",
             "server": self._server,
             "address": self._address(),
@@ -112,14 +112,14 @@ class RedisDriver(Driver):
             "writes": "plain commands",
         }
         if self._runs_scenario:
-            facts["connections"] = f"{size or 1:,} to each server, shared by the clients"
-            del facts["writes"]
+            info["connections"] = f"{size or 1:,} to each server, shared by the clients"
+            del info["writes"]
         elif size == 0:
-            facts["connections"] = "shared by all clients"
-            facts["remark"] = "all clients share one pipeline (redis.pool_size=0), which is less work for Redis"
+            info["connections"] = "shared by all clients"
+            info["remark"] = "all clients share one pipeline (redis.pool_size=0), which is less work for Redis"
         elif size is not None:
-            facts["connections"] = f"up to {size:,} to each server"
-        return facts
+            info["connections"] = f"up to {size:,} to each server"
+        return info
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the session factory for scenarios, which uses the native engine's connections."""

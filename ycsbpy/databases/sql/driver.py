@@ -146,7 +146,7 @@ class SqlDriver(Driver):
 
     def describe(self) -> Mapping[str, str]:
         dialect = self.dialect
-        facts = {
+        info = {
             "server": self._server,
             "address": dialect.address,
             "client": f"{dialect.library} {importlib.metadata.version(dialect.library)}",
@@ -154,10 +154,10 @@ class SqlDriver(Driver):
             "statements": "prepared" if dialect.names_statements else "sent with each call",
         }
         if dialect.has_pooler and dialect.names_statements:
-            facts["remark"] = "through a pooler, with prepared statements"
+            info["remark"] = "through a pooler, with prepared statements"
         elif dialect.has_pooler:
-            facts["remark"] = "through a pooler, so statements are not prepared, but sent with each call (pg.prepare)"
-        return facts
+            info["remark"] = "through a pooler, so statements are not prepared, but sent with each call (pg.prepare)"
+        return info
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the session factory for scenarios, which uses native engine connections."""

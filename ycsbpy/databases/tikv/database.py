@@ -110,13 +110,13 @@ class TikvDatabase(Database):
     @asynccontextmanager
     async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
         async with cluster_for(self.config, self.tikv, say, may_start=may_start) as cluster:
-            self.facts, self.is_fresh = cluster.facts, cluster.fresh
-            self._place = cluster.facts["pd"], cluster.facts["kind"]
+            self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
+            self._place = cluster.info["pd"], cluster.info["kind"]
             self._take(self.config, self._own_settings or cluster.tikv)
             yield
 
     def _cluster(self) -> Cluster:
-        return Cluster(self.facts, self.config, self.tikv, self.is_fresh)
+        return Cluster(self.cluster_info, self.config, self.tikv, self.is_fresh)
 
     def _guard(self, say: Say) -> Guard:
         return Guard(self._cluster(), lambda problem: say(f"warning: {problem}"), say=say)
@@ -153,14 +153,14 @@ class TikvDatabase(Database):
     @property
     def identity(self) -> str:
         """The cluster ID, or else the PD addresses. Available once the cluster has been found."""
-        return self.facts.get("cluster_id", self.facts["pd"])
+        return self.cluster_info.get("cluster_id", self.cluster_info["pd"])
 
     async def check_drop(self, say: Say) -> None:
         self.check_writes(say)
         await check_room_to_write(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
 
     def drop_question(self, *, all_keys: bool) -> str:
-        table, place = printable(self.config.text("table")), f"the cluster at {self.facts['pd']}"
+        table, place = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
         if all_keys:
             return f'Delete all keys that begin with "{table}:" from {place}?'
         return f"Delete the table {table} from {place}?"

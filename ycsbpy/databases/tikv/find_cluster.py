@@ -26,7 +26,7 @@ __all__ = ["Cluster", "cluster_for"]
 class Cluster:
     """The cluster that a job uses. ``fresh`` is True if it has no records yet."""
 
-    facts: dict[str, str]
+    info: dict[str, str]
     config: Config
     tikv: TikvSettings
     fresh: bool = False
@@ -34,7 +34,7 @@ class Cluster:
     @property
     def is_embedded(self) -> bool:
         """Whether the cluster is ycsbpy's embedded implementation, as PD's version string shows."""
-        return self.fresh or "+ycsbpy" in self.facts.get("version", "")
+        return self.fresh or "+ycsbpy" in self.info.get("version", "")
 
 
 @asynccontextmanager
@@ -45,13 +45,13 @@ async def cluster_for(
     from ycsbpy.cluster.locate import Kind, locate
 
     located = await locate(tikv.pd, tls=tikv.tls_files)
-    facts = {"kind": located.kind.value, "why": located.why, "pd": ",".join(located.endpoints)}
-    facts |= {name: str(fact) for name, fact in located.facts.items()}
+    info = {"kind": located.kind.value, "why": located.why, "pd": ",".join(located.endpoints)}
+    info |= {name: str(fact) for name, fact in located.info.items()}
     if located.kind is not Kind.EMBEDDED:
         if located.kind is not Kind.GIVEN:
             say(located.why)
         config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
-        yield Cluster(facts, config, replace(tikv, pd=located.endpoints))
+        yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
     if not may_start:
         raise NoClusterError(f"{located.why}; name yours with --pd HOST:PORT")
@@ -64,5 +64,5 @@ async def cluster_for(
         await asyncio.to_thread(cluster.wait_replicated)
         say(f"{located.why}: started {cluster.describe()} (not a benchmark)")
         config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
-        facts |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
-        yield Cluster(facts, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)
+        info |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
+        yield Cluster(info, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)

@@ -84,10 +84,10 @@ class TikvPythonDriver(TikvDriver):
         """The key codec. Its keyspace ID is set by ``open``."""
 
     def describe(self) -> Mapping[str, str]:
-        facts = {**super().describe(), "client": f"ycsbpy {__version__}, Python"}
+        info = {**super().describe(), "client": f"ycsbpy {__version__}, Python"}
         if self.codec.api_version:
-            facts["keyspace"] = f"{self.settings.keyspace} ({self.codec.keyspace_id})"
-        return facts
+            info["keyspace"] = f"{self.settings.keyspace} ({self.codec.keyspace_id})"
+        return info
 
     async def _connect(self, key: bytes) -> None:
         self._pd = PdClient(self.settings)

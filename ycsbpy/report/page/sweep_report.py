@@ -18,7 +18,7 @@ from ycsbpy.report.server_changes import change_table, change_title, server_chan
 from ycsbpy.report.subject import listed, subject_text
 from ycsbpy.report.sweep_result import flows_of, overall_table, with_names_of_servers
 from ycsbpy.report.topics import Topic
-from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, facts_of, name_of
+from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, name_of, run_info_of
 from ycsbpy.report.winner import ranking_metric
 from ycsbpy.report.write_cost import layout_text, settings_text, short_text, write_text
 from ycsbpy.statistics.comparison import RATE
@@ -232,7 +232,7 @@ def _servers(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
-                setup = facts_of(point).server or Setup()
+                setup = run_info_of(point).server or Setup()
                 writes = short_text(setup) if write_text(setup) else _NOT_KNOWN
                 settings = settings_text({**setup.write_settings, **setup.settings})
                 settings = "; ".join(filter(None, [layout_text(setup), settings]))
@@ -252,7 +252,7 @@ def _limits(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
             text = point.why
-            if gap := facts_of(point).gap:
+            if gap := run_info_of(point).gap:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
                 names.setdefault(text, []).append(row.name)
@@ -272,10 +272,10 @@ def _setup(result: SweepResult) -> str:
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
     found: dict[str, dict[str, None]] = {title: {} for title in (Topic.COMMAND, Topic.SERVER)}
     for point in points:
-        for title, text in facts_of(point).setup:
+        for title, text in run_info_of(point).setup:
             if title == Topic.CLUSTER:
                 found[Topic.SERVER][f"TiKV: {text}"] = None
-            elif title in (Topic.DRIVER, Topic.LIBRARY) and facts_of(point).path.engine == "native":
+            elif title in (Topic.DRIVER, Topic.LIBRARY) and run_info_of(point).path.engine == "native":
                 # The library only prepared the table.
                 found.setdefault(Topic.DRIVER, {})["ycsbpy's native engine"] = None
             else:
@@ -286,6 +286,6 @@ def _setup(result: SweepResult) -> str:
             pairs.append((title, "; ".join(filter(None, texts))))
         elif title != Topic.COMMAND or len(texts) <= _MOST_COMMANDS:
             pairs += [(title, text) for text in texts]
-    first, *others = (facts_of(point).properties for point in points)
+    first, *others = (run_info_of(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}
     return setup_section(pairs, shared, "no explicit setting is common to all runs")
