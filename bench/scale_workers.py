@@ -37,7 +37,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.progress import Progress, Silent
+from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting, ErrorCount, Series
 from ycsbpy.measure.window_index import index_of
@@ -126,7 +126,7 @@ def _bytes_in_open_files(folder: str) -> int:
 def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     values = {"recordcount": 10**9, "maxexecutiontime": seconds, "target": 2 * RATE * workers, "allowerrors": "100%"}
     job = with_reports(Job.of("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
-    running, plan = RunningJob(job, Silent(), print, StopSignal()), phase_plans(job, load_first=False)[-1]
+    running, plan = RunningJob(job, NullObserver(), print, StopSignal()), phase_plans(job, load_first=False)[-1]
     crew = WorkerPool([_NoLink("worker", "host") for _ in range(workers)], running, print)
     order = PhaseOrder(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))

@@ -10,7 +10,7 @@ from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.load_steps import StepSize
 from ycsbpy.measure.objectives import Objective, for_operations, parse_slos
-from ycsbpy.measure.progress import Progress, Silent
+from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.live_objectives import SloMonitor
 from ycsbpy.runner.plan import PhasePlan
@@ -147,7 +147,7 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
 
     seen: list[Progress] = []
 
-    class Watching(Silent):
+    class Watching(NullObserver):
         def progress(self, progress: Progress) -> None:
             seen.append(progress)
 

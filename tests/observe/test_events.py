@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.progress import Progress, Silent
+from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.observe.events import MANY_REGIONS, Changes, EventLog, recorded_events
 from ycsbpy.observe.pd_http import PdHttp
@@ -104,7 +104,7 @@ def test_pd_that_does_not_answer_is_told_once() -> None:
     assert texts(changes.of_pd("", 3)) == [("pd", "PD responds again")]
 
 
-class Watching(Silent):
+class Watching(NullObserver):
     def __init__(self) -> None:
         self.events: list[tuple[ClusterEvent, ...]] = []
 
@@ -128,7 +128,7 @@ def test_a_store_that_does_not_answer_the_clients_is_an_event_at_once() -> None:
 
 
 def test_events_are_sorted_by_time() -> None:
-    log = EventLog(Silent())
+    log = EventLog(NullObserver())
     log.add([ClusterEvent(2, "split", ""), ClusterEvent(1, "lost", "")])
     assert [event.wall_ns for event in log.events] == [1, 2]
 

@@ -12,7 +12,7 @@ from phasekit import MS, OK, SECOND, Numbered, Scripted, go, taking
 
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.report.styles import rows
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
 
 
-class Watching(Silent):
+class Watching(NullObserver):
     def __init__(self) -> None:
         self.seen: list[Progress] = []
         self.intervals: list[Interval] = []

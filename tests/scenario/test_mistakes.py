@@ -13,7 +13,7 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.count_types import merge_errors
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase
@@ -64,7 +64,7 @@ def _with_a_scenario(tmp_path, monkeypatch):
 )
 def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops):
     stop = StopSignal()
-    watch = Watch(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, Silent(), 0)
+    watch = Watch(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, NullObserver(), 0)
     errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message, is_mistake=message == TYPO)]
     for _ in range(2):
         watch.look(seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors)

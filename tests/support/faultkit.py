@@ -25,7 +25,7 @@ from standins import free_port
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.ops import Phase
 from ycsbpy.processes import connections
@@ -50,7 +50,7 @@ __all__ = ["FAULTS", "Load", "can_cut_off", "leaders", "moved_away", "slow_dns"]
 WINDOW_S = 0.1
 
 
-class Load(Silent):
+class Load(NullObserver):
     """Runs workload A with the native engine at a constant rate until the context ends. Then ``summary`` has the
     result. Each operation is a transaction if ``txn`` is set; the table then has another name."""
 

@@ -22,7 +22,7 @@ from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import live_line
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
 from ycsbpy.runner.stop import StopSignal
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 __all__ = ["sweep"]
 
 
-class _Printer(Silent):
+class _Printer(NullObserver):
     """Prints a sweep's progress to standard error."""
 
     def __init__(self) -> None:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.cli.echo import fitted, say
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import format_progress, live_line
 from ycsbpy.wording import counted
 
@@ -86,7 +86,7 @@ def loading() -> Iterator[Observer]:
         yield _Live(live)
 
 
-class Lines(Silent):
+class Lines(NullObserver):
     """Prints progress as separate lines."""
 
     def __init__(self, seldom: Seldom | None = None) -> None:
@@ -102,7 +102,7 @@ class Lines(Silent):
         say(f"warning: {problem}")
 
 
-class _Live(Silent):
+class _Live(NullObserver):
     """Shows a job's progress on the terminal's live status line."""
 
     def __init__(self, line: LiveLine) -> None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.errors import YcsbpyError
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -35,7 +35,7 @@ def playground_at(endpoints: Collection[str]) -> Home | None:
     return None
 
 
-class BenchmarkFeed(Silent):
+class BenchmarkFeed(NullObserver):
     """An observer that sends a run's live metrics to a playground.
 
     A background thread sends them, so the run never blocks. Sending stops if the playground does not respond.

@@ -28,7 +28,7 @@ from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import Late
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
 from ycsbpy.measure.windows import added
@@ -235,7 +235,7 @@ def _late(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]
     return [slo.late(series, with_failed=limited.isdisjoint((TOTAL, slo.kind))) for slo in slos]
 
 
-class _StepCounter(Silent):
+class _StepCounter(NullObserver):
     """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
 
     def __init__(self, step: Step, search: CapacitySearch, slos: Sequence[Objective]) -> None:
@@ -271,7 +271,7 @@ class _StepCounter(Silent):
             self.counted.settling = replace(progress.counts, elapsed_ns=window.end_ns)
 
 
-class _OnlyProgress(Silent):
+class _OnlyProgress(NullObserver):
     """An observer that forwards only progress. Problems are dropped, because a search overloads on purpose."""
 
     def __init__(self, observer: Observer) -> None:

@@ -22,7 +22,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.silences import silent_ns
+from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
 from ycsbpy.report.distinct_files import named
@@ -247,7 +247,7 @@ async def _run_replay(
     if waits > _WAITING_SHARE * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.kind == Kind.TARGET_MISSED), None)
-        has_cause = client_is_limit(summary) or silent_ns(summary)
+        has_cause = client_is_limit(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
             problems[problems.index(missed)] = target_missed(summary, Cause.POPULAR_KEYS, waited)
         elif waits >= _FEW_WAITS:

@@ -19,7 +19,7 @@ from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.diagnosis.store_setup import setup_of_stores
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.store_facts import stores_from_json
 from ycsbpy.runner.run_problems import with_diagnosis
 
@@ -59,7 +59,7 @@ class Scraped(NamedTuple):
     problem: str = ""
 
 
-class StoreWatcher(Silent):
+class StoreWatcher(NullObserver):
     """Keeps the sampled keys of a phase, and controls the scraper's process from a thread."""
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:

@@ -18,7 +18,7 @@ from ycsbpy.diagnosis.server_figures import FEWEST
 from ycsbpy.diagnosis.server_time import call_of_command, calls_with_words, is_of_driver
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
-from ycsbpy.measure.silences import has_outage, silent_ns
+from ycsbpy.measure.silences import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import numbered_like
 from ycsbpy.measure.statement_words import CUT, words_of
 from ycsbpy.measure.waits import Activity
@@ -325,7 +325,7 @@ def unexplained_time(server: ServerMetrics, operation: Breakdown) -> Blame | Non
     summary, calls = server.run.summary, server.calls_of(operation)
     call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
     ns = min(call.ns, operation.of(*UNDIVIDED) * operation.count)
-    if silent_ns(summary) or has_outage(summary):  # already shown in the report's headline
+    if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _stalls(server, operation):
         causes = ["a pause of the server (checkpoint, snapshot)", "throttling", "lost packets"]

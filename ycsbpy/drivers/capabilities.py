@@ -102,7 +102,7 @@ class Watcher(Protocol):
     def servers(self) -> int:
         """The number of servers that responded during ``begin``."""
 
-    async def silent_servers(self) -> tuple[str, ...]:
+    async def unresponsive_servers(self) -> tuple[str, ...]:
         """Return the addresses of the servers that responded during ``begin`` but do not respond now."""
 
     async def stop(self) -> None:

@@ -238,7 +238,7 @@ class WorkerPool:
             stood_still = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
             for worker in self._workers:
                 worker.heard_s += stood_still
-                limit_s = worker.longest_silence_s(has_started=self.has_started, is_forced=self._running.stop.forced)
+                limit_s = worker.heartbeat_timeout_s(has_started=self.has_started, is_forced=self._running.stop.forced)
                 if now_s - worker.heard_s > limit_s:
                     hint = "" if worker.is_checked else "; perhaps it runs another task"
                     self._lose(worker, f"nothing heard for {limit_s:.0f} s{hint}")

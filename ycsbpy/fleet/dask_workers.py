@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError, DriverError
-from ycsbpy.fleet.member import ANSWER_S, SILENT_S, Link
+from ycsbpy.fleet.member import ANSWER_S, HEARTBEAT_TIMEOUT_S, Link
 from ycsbpy.fleet.worker import Worker
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close
 from ycsbpy.version import __version__
@@ -160,7 +160,7 @@ class _DaskLink(Link):
         while True:
             data = await self._outbox.get()
             try:
-                async with asyncio.timeout(SILENT_S):
+                async with asyncio.timeout(HEARTBEAT_TIMEOUT_S):
                     await self._client.run(_deliver, self.key, data, workers=[self.address])
             except (OSError, TimeoutError, ValueError):  # otherwise the other workers would wait forever
                 self.lost("a message has not reached it")

@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ANSWER_S", "SILENT_S", "Link", "WorkerMetrics", "WorkerState"]
+__all__ = ["ANSWER_S", "HEARTBEAT_TIMEOUT_S", "Link", "WorkerMetrics", "WorkerState"]
 
 ANSWER_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
-SILENT_S = 15.0
+HEARTBEAT_TIMEOUT_S = 15.0
 """A worker that sends no message for this long is considered lost."""
-_SILENT_AT_END_S = 600.0
+_FINAL_CHECKS_TIMEOUT_S = 600.0
 """The heartbeat timeout after a worker's last measurements. It is long because a scenario's checks can block."""
 
 
@@ -114,14 +114,14 @@ class WorkerState:
         """Whether the worker has yet to send a result or an error."""
         return not self.has_ended and self.document is None and self.error is None
 
-    def longest_silence_s(self, *, has_started: bool, is_forced: bool) -> float:
+    def heartbeat_timeout_s(self, *, has_started: bool, is_forced: bool) -> float:
         """Return how long the worker may send nothing before it is considered lost. ``is_forced`` means that the user
         forced a stop."""
         if is_forced:
-            return SILENT_S
+            return HEARTBEAT_TIMEOUT_S
         if not has_started:
             return ANSWER_S
-        return _SILENT_AT_END_S if self.metrics.are_complete else SILENT_S
+        return _FINAL_CHECKS_TIMEOUT_S if self.metrics.are_complete else HEARTBEAT_TIMEOUT_S
 
     def problem_of_loss(self, details: str = "") -> Problem:
         text = f"{self.link.name}: {self.error or self.lost}{details}"

@@ -20,7 +20,7 @@ from ycsbpy.fleet.counts import pack_series
 from ycsbpy.jobs.bench import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
-from ycsbpy.measure.progress import Progress, Silent
+from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.summary import Accounting, counts_of
 from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
@@ -239,7 +239,7 @@ class _StartByParent(CommonStart):
         return self.start_ns
 
 
-class _Reporter(Silent):
+class _Reporter(NullObserver):
     """Sends the worker's progress and histograms to the parent each second. Acts as the job's observer and as a window
     sink."""
 

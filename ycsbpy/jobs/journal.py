@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
 from ycsbpy.report.unfinished import Unfinished, places_for
@@ -41,7 +41,7 @@ _ABOUT_TO_BEGIN_NS = 50_000_000
 """The grace period before an operation that is due but has not started counts as dropped."""
 
 
-class Journal(Silent):
+class Journal(NullObserver):
     """Periodically saves the partial results of the measured phase, for recovery after a crash.
 
     A background thread writes, so that a slow disk delays no operation. ``report`` is the path of the job's final

@@ -63,7 +63,7 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
 async def drop_data(job: Job, table: Table, say: Say) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
-    with_metadata.silent = table.silent
+    with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh()
     for line in f"dropdata: {await Deletion(with_metadata, job.config, say).run()}".splitlines():
         say(line)

@@ -12,7 +12,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.opening import opened
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_facts import Probe
 from ycsbpy.measure.window_index import has_answers
 
@@ -31,7 +31,7 @@ _PAUSE_NS = 5 * NS_PER_SECOND
 _MOST_PROBES = 20
 
 
-class Prober(Silent):
+class Prober(NullObserver):
     """Probes the server after each time window in which pending operations got no response.
 
     A probe tries both the watcher's connection and a new one, and either response is enough. The former may be blocked
@@ -64,7 +64,7 @@ class Prober(Silent):
         servers, silent = self._watcher.servers, list[str]()
 
         async def all_answer() -> bool:
-            silent.extend(await self._watcher.silent_servers())
+            silent.extend(await self._watcher.unresponsive_servers())
             return servers > 0 and not silent
 
         with logging_to(ConnectionLog()):  # keep the probes out of the phase's connection log

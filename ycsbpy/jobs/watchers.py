@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.jobs.probes import Prober
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.progress import Observer, Observers, Silent
+from ycsbpy.measure.progress import NullObserver, Observer, Observers
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
@@ -58,7 +58,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
         watcher = database.widened(new_watcher(driver), job)
         prober = Prober(watcher, database.second_driver if database.given is None else None)
         if job.config.boolean("diagnosis"):
-            order = order.with_observer(Observers(prober, watcher) if isinstance(watcher, Silent) else prober)
+            order = order.with_observer(Observers(prober, watcher) if isinstance(watcher, NullObserver) else prober)
         try:
             summary = await _after_begin(watcher, job, order)
         finally:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
 
-__all__ = ["Observer", "Observers", "Progress", "Silent"]
+__all__ = ["NullObserver", "Observer", "Observers", "Progress"]
 
 
 def _distinct_stores(ours: tuple[LostStore, ...], theirs: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
@@ -91,7 +91,7 @@ class Observer(Protocol):
         """Receive a newly detected problem. Each problem is reported once."""
 
 
-class Silent:
+class NullObserver:
     """An observer that ignores events."""
 
     def progress(self, progress: Progress) -> None: ...

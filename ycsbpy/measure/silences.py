@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
-__all__ = ["has_outage", "no_answers", "silent_ns"]
+__all__ = ["has_outage", "no_answers", "total_stall_ns"]
 
 
 _SHORTEST_NS = 0.9 * NS_PER_SECOND
@@ -41,7 +41,7 @@ class _State(Enum):
     STOPPED = auto()
 
 
-class _Silence(NamedTuple):
+class _Stall(NamedTuple):
     """A period of whole windows in which no operation got a response. Times count from the start of the phase."""
 
     start_ns: int
@@ -55,12 +55,12 @@ class _Silence(NamedTuple):
 
 def no_answers(summary: Summary) -> Problem | None:
     """Return a warning about the phase's stalls, with their times and the server's state; ``None`` without stalls."""
-    found = _silences(summary)
+    found = _find_stalls(summary)
     if not found:
         return None
-    states = {_state_of_server(summary, silence) for silence in found} - {_State.UNKNOWN}
+    states = {_state_of_server(summary, stall) for stall in found} - {_State.UNKNOWN}
     if states == {_State.STOPPED}:
-        probes = [probe for silence in found for probe in _probes_in(summary, silence)]
+        probes = [probe for stall in found for probe in _probes_in(summary, stall)]
         return make_problem(Kind.NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
     text = f"operations got no response {_times_text(found)}"
     if states == {_State.ALIVE}:
@@ -97,7 +97,7 @@ def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:
     return f"operations got no response {when}; {', '.join(silent)} stopped responding, while {others} responded"
 
 
-def _times_text(found: Sequence[_Silence]) -> str:
+def _times_text(found: Sequence[_Stall]) -> str:
     first, last = found[0], found[-1]
     if not first.start_ns:
         text = "from the start"
@@ -114,10 +114,10 @@ def _times_text(found: Sequence[_Silence]) -> str:
     return text
 
 
-def _state_of_server(summary: Summary, silence: _Silence) -> _State:
+def _state_of_server(summary: Summary, stall: _Stall) -> _State:
     """Infer the server's state from the probes during a stall. Later responses may come from a recovered server."""
-    end_ns, state = summary.started_wall_ns + silence.end_ns, _State.UNKNOWN
-    for probe in _probes_in(summary, silence):
+    end_ns, state = summary.started_wall_ns + stall.end_ns, _State.UNKNOWN
+    for probe in _probes_in(summary, stall):
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
             state = _State.ALIVE
@@ -126,21 +126,23 @@ def _state_of_server(summary: Summary, silence: _Silence) -> _State:
     return state
 
 
-def _probes_in(summary: Summary, silence: _Silence) -> list[Probe]:
+def _probes_in(summary: Summary, stall: _Stall) -> list[Probe]:
     counters = counters_of(summary.diagnosis) if summary.diagnosis else None
-    start_ns, end_ns = summary.started_wall_ns + silence.start_ns, summary.started_wall_ns + silence.end_ns
+    start_ns, end_ns = summary.started_wall_ns + stall.start_ns, summary.started_wall_ns + stall.end_ns
     return [probe for probe in counters.probes if start_ns <= probe.asked_wall_ns <= end_ns] if counters else []
 
 
 def has_outage(summary: Summary) -> bool:
     """Whether the phase had timeouts, connection errors or stalls. If so, CPU load or too few clients are not to
     blame."""
-    return any(error.error in (*_UNANSWERED, "connection_lost") for error in summary.errors) or silent_ns(summary) > 0
+    return (
+        any(error.error in (*_UNANSWERED, "connection_lost") for error in summary.errors) or total_stall_ns(summary) > 0
+    )
 
 
-def silent_ns(summary: Summary) -> int:
+def total_stall_ns(summary: Summary) -> int:
     """Return the total duration of the phase's stalls."""
-    return sum(silence.ns for silence in _silences(summary))
+    return sum(stall.ns for stall in _find_stalls(summary))
 
 
 def _time(ns: int) -> str:
@@ -148,7 +150,7 @@ def _time(ns: int) -> str:
     return f"{whole} s" if whole < 60 else seconds(whole)
 
 
-def _silences(summary: Summary) -> list[_Silence]:
+def _find_stalls(summary: Summary) -> list[_Stall]:
     least_wait_ns = 0.0 if any(error.error in _UNANSWERED for error in summary.errors) else _SHORTEST_NS
     waiting = {name: part.service for name, part in summary.series.items() if name != TOTAL}
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= least_wait_ns}
@@ -158,11 +160,11 @@ def _silences(summary: Summary) -> list[_Silence]:
     shortest_ns = max(_SHORTEST_NS, _USUAL_TIMES * fastest_ns)
     own_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
     found = [
-        silence
-        for silence, waited_ns, longest_ns in _gaps(summary.windows)
-        if silence.ns >= shortest_ns and waited_ns >= silence.ns / 2 and longest_ns >= least_wait_ns
+        stall
+        for stall, waited_ns, longest_ns in _gaps(summary.windows)
+        if stall.ns >= shortest_ns and waited_ns >= stall.ns / 2 and longest_ns >= least_wait_ns
     ]
-    if own_ns >= sum(silence.ns for silence in found) / 2:  # the scenario itself has slept
+    if own_ns >= sum(stall.ns for stall in found) / 2:  # the scenario itself has slept
         return []
     return found
 
@@ -174,7 +176,7 @@ def _is_slow(summary: Summary, operation: str) -> bool:
     return is_own and any(each.max_ns >= _SHORTEST_NS for each in parts)
 
 
-def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Silence, int, int]]:
+def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
     """Yield each sequence of windows without a response, with the sum and maximum of its service times.
 
     The service times include the window right after the gap. They distinguish a stall from idle time between
@@ -183,18 +185,18 @@ def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Silence, int, int]]:
     start_ns, end_ns, waited_ns, longest_ns = None, 0, 0, 0
     index = index_of(windows)
     for number, has_answers in enumerate(index.has_answers):
-        is_silent = not has_answers and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
-        if start_ns is None and not is_silent:
+        is_stalled = not has_answers and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
+        if start_ns is None and not is_stalled:
             continue
         window = windows[number]
         if start_ns is None:
             start_ns, waited_ns, longest_ns = window.start_ns, 0, 0
         waited_ns += sum(part.service.sum_ns for part in window.series.values())
         longest_ns = max([longest_ns, *(part.service.max_ns for part in window.series.values())])
-        if is_silent:
+        if is_stalled:
             end_ns = window.end_ns
         else:
-            yield _Silence(start_ns, end_ns, has_ended=True), waited_ns, longest_ns
+            yield _Stall(start_ns, end_ns, has_ended=True), waited_ns, longest_ns
             start_ns = None
     if start_ns is not None:
-        yield _Silence(start_ns, end_ns, has_ended=False), waited_ns, longest_ns
+        yield _Stall(start_ns, end_ns, has_ended=False), waited_ns, longest_ns

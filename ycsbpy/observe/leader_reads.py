@@ -70,7 +70,7 @@ def read_regions(
     """
     reader, regions = _Reader(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
-    while not reader.silent and (group := tuple(islice(regions, GROUP))):
+    while not reader.store_errors and (group := tuple(islice(regions, GROUP))):
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         look_again = partial(look, group[0].start, group[-1].end)
@@ -78,18 +78,18 @@ def read_regions(
         read += len(reader.answered)
         without_key += reader.without_key
         refused |= reader.refused
-    return LeaderReads(read, without_key, seconds, reader.silent, refused)
+    return LeaderReads(read, without_key, seconds, reader.store_errors, refused)
 
 
 class _Reader:
-    """Reads a key of each Region, and collects the errors by store (``silent``) and by Region (``refused``)."""
+    """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region (``refused``)."""
 
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls
         self._api = kvrpcpb.V1
         self.answered: set[int] = set()
         self.without_key = 0
-        self.silent: dict[int, str] = {}
+        self.store_errors: dict[int, str] = {}
         self.refused: dict[int, str] = {}
 
     def read_with_retries(
@@ -102,7 +102,7 @@ class _Reader:
             self.read(snapshot, within_s - seconds)
             now = time.monotonic()
             seconds, deadline = seconds + now - began, min(deadline, now + retry_s)
-            if self.silent or not self.refused or now >= deadline or seconds >= within_s:
+            if self.store_errors or not self.refused or now >= deadline or seconds >= within_s:
                 return seconds
             time.sleep(PAUSE_S)
             snapshot = look()
@@ -121,11 +121,11 @@ class _Reader:
             channels = [stack.enter_context(open_channel(address, self._tls)) for address in addresses]
             for _ in pool.map(lambda call, channel: call.run(channel, max(0.1, seconds), self._tls), calls, channels):
                 pass
-        self.silent = {call.store_id: call.problem for call in calls if call.problem}
+        self.store_errors = {call.store_id: call.problem for call in calls if call.problem}
         for call in calls:
             if wanted[call.store_id]:
                 self._take(call.outcomes)
-        if self._api != api and not self.silent:
+        if self._api != api and not self.store_errors:
             self.read(snapshot, seconds)
 
     def _by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:

@@ -13,7 +13,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.load_steps import mean_batch
 from ycsbpy.measure.objectives import PeriodMetrics, answered
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
@@ -51,7 +51,7 @@ _CALL_COUNTERS = {
 """The ``CallCounts`` fields that are exported as counters, with their help texts."""
 
 
-class Metrics(Silent):
+class Metrics(NullObserver):
     """Accumulates a phase's windows and exposes them as Prometheus metrics. Resets with each phase."""
 
     def __init__(self, slos: Sequence[Objective] = ()) -> None:

@@ -21,7 +21,7 @@ from ycsbpy.measure.diagnosis import (
     subject_in,
 )
 from ycsbpy.measure.problems import EVENT_KINDS, Kind, has_problem
-from ycsbpy.measure.silences import silent_ns
+from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
 
@@ -153,7 +153,7 @@ def where_time_went(summary: Summary) -> Lead:
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
     times, endings = ". ".join(_sentence(each, rate) for each in shown), [diagnosis.ruled_out]
     is_own_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
-    if summary.accounting.ok and not (diagnosis.findings or is_own_time or silent_ns(summary)):
+    if summary.accounting.ok and not (diagnosis.findings or is_own_time or total_stall_ns(summary)):
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)

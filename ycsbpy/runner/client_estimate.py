@@ -26,7 +26,7 @@ from ycsbpy.measure.problems import (
     has_problem,
     make_problem,
 )
-from ycsbpy.measure.silences import silent_ns
+from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import contention
@@ -52,7 +52,7 @@ _SLOWER = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
 _FAILURES = ("-FAILED", "-UNKNOWN")
 _ALL_BUSY = 0.8
-_NOTABLE_SILENCE = 0.1
+_MAX_STALL_FRACTION = 0.1
 """No client count is advised if the server was unresponsive for this fraction of the time, which distorts the mean."""
 _MOSTLY_OWN = 0.75
 """If this fraction of the time is spent in a scenario's code or sleeps, its clients barely load the cluster."""
@@ -102,7 +102,7 @@ def too_few_clients(
         return None
     if has_slow_writes(summary) and not knows_writes:
         return None
-    if silent_ns(summary) >= _NOTABLE_SILENCE * summary.elapsed_ns > 0:
+    if total_stall_ns(summary) >= _MAX_STALL_FRACTION * summary.elapsed_ns > 0:
         return None
     enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
     evidence = _reach(summary.clients, mean_ns, records_per_call(summary))

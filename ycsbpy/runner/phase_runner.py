@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.progress import Observer, Observers, Silent
+from ycsbpy.measure.progress import NullObserver, Observer, Observers
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Summary
 from ycsbpy.runner.phases import run_phase
@@ -35,7 +35,7 @@ class PhaseOrder:
     """The open driver, or ``None`` if workers run the phase with their own drivers."""
     clock: Clock
     stop: StopSignal = field(default_factory=StopSignal)
-    observer: Observer = field(default_factory=Silent)
+    observer: Observer = field(default_factory=NullObserver)
     sinks: Sinks = field(default_factory=Sinks)
     start: CommonStart | None = None
     say: Callable[[str], None] = lambda _: None

@@ -22,7 +22,7 @@ from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.measure.progress import Observer, Progress, Silent
+from ycsbpy.measure.progress import NullObserver, Observer, Progress
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Accounting, Attempts
@@ -76,7 +76,7 @@ async def run_phase(
     The driver must be open, and stays open. Failed operations and stops are in the summary; they raise nothing. With
     ``start``, the phase begins together with those of other load generators.
     """
-    stop, observer, sinks = stop or StopSignal(), observer or Silent(), sinks or Sinks()
+    stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or Sinks()
     replaces_records = capabilities_of(unwrapped(driver)).replaces_records
     is_scenario_load = bool(workload._ycsbpy_steps)  # noqa: SLF001  it decides itself what is safe to retry
     if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):

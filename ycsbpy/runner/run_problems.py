@@ -27,7 +27,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.silences import no_answers, silent_ns
+from ycsbpy.measure.silences import no_answers, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores
@@ -126,9 +126,9 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
         return worst_first([*script_errors, *filter(None, others)])
-    silence, missed = no_answers(summary), _find_missed_target(summary, seen)
-    if silence is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
-        silence = None
+    stall, missed = no_answers(summary), _find_missed_target(summary, seen)
+    if stall is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
+        stall = None
     problems = (
         *(problem for problem in summary.problems if problem.kind == Kind.DELAYED_BY_PYTHON),
         _wrong_data(summary),
@@ -137,7 +137,7 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         *_events(summary),
         _nothing_found(summary) or rows_not_found(summary.calls),
         failed_operations(plan, _reported(summary), summary.errors, summary.calls),
-        silence,
+        stall,
         missed,
         *(verdict.problem for verdict in summary.objectives),
     )
@@ -469,8 +469,8 @@ def _is_delayed_by_python(summary: Summary) -> bool:
 
 def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
-    if silent_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (silence := no_answers(summary)):
-        return Cause.NO_ANSWERS, f"the cluster was the bottleneck: {silence.text}"
+    if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := no_answers(summary)):
+        return Cause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
     has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*CALL_RULES, "conflicts")
     if _is_delayed_by_python(summary) and not has_measured_cause:
         return Cause.PYTHON, "Python was the bottleneck"

@@ -26,11 +26,11 @@ _WINDOWS_TO_NOTICE = 4
 class FailoverWatch:
     """Tracks the record ranges in which a restart or failover may have lost one load generator's writes.
 
-    ``part`` is the range to load. If this process stalls for ``silent_s``, other commands consider it dead.
+    ``part`` is the range to load. If this process stalls for ``heartbeat_timeout_s``, other commands consider it dead.
     """
 
-    def __init__(self, part: Part, workload: Workload, silent_s: float) -> None:
-        self._part, self._workload, self._silent_s = part, workload, silent_s
+    def __init__(self, part: Part, workload: Workload, heartbeat_timeout_s: float) -> None:
+        self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
         self.suspects = Suspects()
         self.servers_lost = 0
         self.has_lost_metadata = False
@@ -53,7 +53,7 @@ class FailoverWatch:
         if window is not None and any(one.service.max_ns >= _STALL_NS for one in window.series.values()):
             self.suspects += Suspects(stalls=[range(self._positions[-1], position)])
         self._positions.append(position)
-        self._has_stood_still, self._window_s = self._has_been_silent(), monotonic()
+        self._has_stood_still, self._window_s = self._has_stalled(), monotonic()
 
     def on_metadata_rollback(self) -> None:
         """Mark the recent records as suspect, because the database has lost a recent metadata write."""
@@ -66,10 +66,10 @@ class FailoverWatch:
 
         Otherwise another command may have dropped the table, which it does only if this process has stalled.
         """
-        return self.servers_lost > 0 and not self._has_been_silent()
+        return self.servers_lost > 0 and not self._has_stalled()
 
-    def _has_been_silent(self) -> bool:
-        return self._has_stood_still or monotonic() > self._window_s + self._silent_s
+    def _has_stalled(self) -> bool:
+        return self._has_stood_still or monotonic() > self._window_s + self._heartbeat_timeout_s
 
     def _position(self) -> int:
         """Return the number of the first record whose insert has not finished."""

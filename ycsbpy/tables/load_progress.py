@@ -16,14 +16,14 @@ from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.description import DELETES, DROPPING, MANIFEST_ENTRY, Manifest, as_in_releases
 from ycsbpy.tables.disturbances import FailoverWatch
 from ycsbpy.tables.load_parts import PREFIX, Part, first_missing
 from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.suspects import Suspects
-from ycsbpy.tables.users import SILENT_S
+from ycsbpy.tables.users import HEARTBEAT_TIMEOUT_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -90,7 +90,7 @@ def suspects_of_resume(table: Table, config: Config, start: int) -> Suspects:
     return (stored_suspects(table, parts) + ends).before(start)
 
 
-class Checkpointer(Silent):
+class Checkpointer(NullObserver):
     """Observes a load, and periodically stores its checkpoint in the table's metadata."""
 
     has_order = False
@@ -102,7 +102,7 @@ class Checkpointer(Silent):
         self._workload = workload
         self.part = Part.of(config)
         """The records that this command has to write."""
-        self.failover_watch = FailoverWatch(self.part, workload, SILENT_S)
+        self.failover_watch = FailoverWatch(self.part, workload, HEARTBEAT_TIMEOUT_S)
         self.earlier = range(self.part.first, self.part.first)
         """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
         self._first = self._next = self.part.first

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
 from ycsbpy.tables.load_progress import FORMAT, stored_parts, stored_suspects
 from ycsbpy.tables.scenario_tables import ScenarioTables
@@ -135,7 +135,7 @@ def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: i
     return bool(furthest)
 
 
-class RefusedCalls(Silent):
+class RefusedCalls(NullObserver):
     """Stops a resumed load when it attempts a call that is not idempotent."""
 
     def __init__(self, table: Table | None, stop: StopSignal) -> None:

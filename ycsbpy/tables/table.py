@@ -46,7 +46,7 @@ class Table:
         """The latest value of each metadata entry that this command has read or stored."""
         self.written: dict[str, str] = {}
         """The metadata entries that this command has written or tried to write."""
-        self.silent: dict[str, str] = {}
+        self.stale_heartbeats: dict[str, str] = {}
         """The last heartbeats of commands that appear dead. If a heartbeat changes, its command is alive after all."""
         self.is_lost = False
         """Whether the table was dropped or replaced while this command used it. If so, no more metadata is written."""

@@ -37,7 +37,7 @@ __all__ = ["Heartbeat", "User", "check_not_dropped", "check_not_used", "each_sec
 FORMAT = Format("user of a table", key="format")
 
 BEAT_S = 1.0
-SILENT_S = 3.5
+HEARTBEAT_TIMEOUT_S = 3.5
 """A command counts as dead if its heartbeat does not change for this long."""
 _LOOK_S = 0.2
 _READ_S = 5.0
@@ -100,7 +100,7 @@ def users_of(table: Table) -> dict[str, User]:
 
 
 def _killed_users(table: Table) -> list[str]:
-    return [name for name, text in table.silent.items() if table.metadata.get(name) == text]
+    return [name for name, text in table.stale_heartbeats.items() if table.metadata.get(name) == text]
 
 
 def _users_to_watch(table: Table, matters: Callable[[User], bool], own: str) -> dict[str, User]:
@@ -114,14 +114,14 @@ async def _first_alive(table: Table, matters: Callable[[User], bool], own: str =
     Nothing is written. If two commands wait for each other, the one with the smaller entry name proceeds.
     """
     first_seen: dict[str, User] = {}
-    deadline = time.monotonic() + SILENT_S
+    deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
     while users := _users_to_watch(table, matters, own):
         alive = {name: user for name, user in users.items() if first_seen.setdefault(name, user) != user}
         for name, user in alive.items():
-            if user.is_admitted or name < own or time.monotonic() > deadline + SILENT_S:
+            if user.is_admitted or name < own or time.monotonic() > deadline + HEARTBEAT_TIMEOUT_S:
                 return user
         if not alive and time.monotonic() > deadline:
-            table.silent |= {name: table.metadata[name] for name in users}
+            table.stale_heartbeats |= {name: table.metadata[name] for name in users}
             return None
         await asyncio.sleep(_LOOK_S)
         await table.refresh()
@@ -217,7 +217,7 @@ class Heartbeat:
             await self.look(_READ_S)
 
     def _is_overdue(self) -> bool:
-        return time.monotonic() > self._renewed_s + SILENT_S / 2
+        return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
     async def look(self, seconds: float) -> bool:
         """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
@@ -311,7 +311,7 @@ class Heartbeat:
 
     async def _forget_killed(self) -> None:
         """Delete heartbeats that are both old and unchanging. An old timestamp alone may be due to clock skew."""
-        if time.monotonic() > self._entered_s + SILENT_S:
+        if time.monotonic() > self._entered_s + HEARTBEAT_TIMEOUT_S:
             same = {name: user for name, user in users_of(self._table).items() if self._seen.get(name) == user}
             old = [name for name, user in same.items() if name != self.name and user.written_s < time.time() - _OLD_S]
             await self._table.delete(*old)

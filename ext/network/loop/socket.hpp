@@ -74,7 +74,7 @@ struct Endpoint {
     }
     const int on = 1;
     setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    limit_silence(fd.get(), kUnacknowledgedMs);
+    set_ack_timeout(fd.get(), kUnacknowledgedMs);
     if (::connect(fd.get(), reinterpret_cast<const sockaddr*>(&endpoint.address), endpoint.size) != 0 &&
         errno != EINPROGRESS) {
         return Fd();

@@ -5,7 +5,7 @@
 //   `Waker`: wakes a waiting reactor from another thread
 //   `open_socket`, `accept_from`, `kSendFlags`: non-blocking, close-on-exec sockets that raise no SIGPIPE
 //   `allow_blocking_reads`: lets a thread wait in `recv`, where the system supports it
-//   `limit_silence`: closes a connection whose peer does not acknowledge sent data
+//   `set_ack_timeout`: closes a connection whose peer does not acknowledge sent data
 //   `kMonotonic`: the clock of Python's time.monotonic_ns()
 //   `cpu_wait_ns`: how long this thread waited for a CPU
 //

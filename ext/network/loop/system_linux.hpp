@@ -114,7 +114,7 @@ inline constexpr int kSendFlags = MSG_NOSIGNAL | MSG_DONTWAIT;
     return setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 && ::fcntl(fd, F_SETFL, 0) == 0;
 }
 
-inline void limit_silence(int fd, int milliseconds) noexcept {
+inline void set_ack_timeout(int fd, int milliseconds) noexcept {
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof milliseconds);
 }
 

@@ -146,7 +146,7 @@ inline constexpr int kSendFlags = 0;
     return false;
 }
 
-inline void limit_silence([[maybe_unused]] int fd, [[maybe_unused]] int milliseconds) noexcept {
+inline void set_ack_timeout([[maybe_unused]] int fd, [[maybe_unused]] int milliseconds) noexcept {
 #ifdef TCP_RXT_CONNDROPTIME
     const int seconds = (milliseconds + 999) / 1000;
     setsockopt(fd, IPPROTO_TCP, TCP_RXT_CONNDROPTIME, &seconds, sizeof seconds);

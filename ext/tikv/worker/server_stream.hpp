@@ -47,7 +47,7 @@ class ServerStream {
     /// Whether the server has sent its HTTP/2 settings.
     [[nodiscard]] bool is_ready() const noexcept { return _is_ready; }
     /// Whether the connection failed or was closed because the server did not respond.
-    [[nodiscard]] bool is_unanswered() const noexcept { return !_is_ready || _is_silent; }
+    [[nodiscard]] bool is_unanswered() const noexcept { return !_is_ready || _is_stalled; }
     /// How many sockets were opened so far. Each new socket must be registered with the reactor.
     [[nodiscard]] std::uint32_t sockets() const noexcept { return _sockets; }
     [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_leaving; }
@@ -60,12 +60,12 @@ class ServerStream {
     [[nodiscard]] std::int64_t received_ns() const noexcept { return _received_ns; }
     /// Since when requests have been in flight without any data received; 0 if that is not the case. Updated by
     /// `check_responses`.
-    [[nodiscard]] std::int64_t silent_ns() const noexcept { return _silent_ns; }
+    [[nodiscard]] std::int64_t stalled_since_ns() const noexcept { return _stalled_since_ns; }
 
     /// Whether requests have been in flight for at least a second without any data received. If the connection is
     /// ready, this includes the time for the answer to a PING.
     [[nodiscard]] bool is_late(std::int64_t now) const noexcept {
-        return _silent_ns != 0 && now - _silent_ns >= (_is_ready ? kSilentNs : kLateNs);
+        return _stalled_since_ns != 0 && now - _stalled_since_ns >= (_is_ready ? kStallNs : kLateNs);
     }
 
     // ---- time
@@ -73,9 +73,9 @@ class ServerStream {
     /// Check whether the server still responds. Call this a few times per second.
     void check_responses(std::int64_t now) {
         if (in_flight() == 0) {
-            _silent_ns = 0;
-        } else if (_silent_ns == 0 || _received_ns >= _silent_ns) {
-            _silent_ns = now;
+            _stalled_since_ns = 0;
+        } else if (_stalled_since_ns == 0 || _received_ns >= _stalled_since_ns) {
+            _stalled_since_ns = now;
         }
         if (_is_ready) {
             ping_if_silent(now);
@@ -227,9 +227,9 @@ class ServerStream {
     static constexpr std::int64_t kReadyNs = 5 * kSecond;    ///< timeout including TLS and the HTTP/2 settings
     /// wait for data before a PING, with requests in flight
     static constexpr std::int64_t kLateNs = 1 * kSecond;
-    static constexpr std::int64_t kSilentNs = 3 * kSecond / 2;  ///< `kLateNs` plus time for the response to the PING
-    static constexpr std::int64_t kIdleNs = 10 * kSecond;       ///< idle time before a PING, without requests in flight
-    static constexpr std::int64_t kPatienceNs = 3 * kSecond;    ///< timeout for the response to a PING
+    static constexpr std::int64_t kStallNs = 3 * kSecond / 2;  ///< `kLateNs` plus time for the response to the PING
+    static constexpr std::int64_t kIdleNs = 10 * kSecond;      ///< idle time before a PING, without requests in flight
+    static constexpr std::int64_t kPatienceNs = 3 * kSecond;   ///< timeout for the response to a PING
 
     /// Called when the server has sent its first HTTP/2 settings.
     virtual void ready() = 0;
@@ -353,7 +353,7 @@ class ServerStream {
             lose("connection_lost", "it is no longer used");
         } else if (_pinged_ns > _received_ns) {
             if (now - _pinged_ns >= kPatienceNs) {
-                _is_silent = true;
+                _is_stalled = true;
                 lose("connection_lost", "the server no longer responds");
             }
         } else if (now - _received_ns >= (in_flight() != 0 ? kLateNs : kIdleNs)) {
@@ -384,10 +384,10 @@ class ServerStream {
     std::string_view _reason;
     std::string _detail;
     std::int64_t _received_ns = 0;
-    std::int64_t _silent_ns = 0;
+    std::int64_t _stalled_since_ns = 0;
     std::int64_t _dialled_ns = 0;
     std::int64_t _pinged_ns = 0;
-    bool _is_silent = false;  ///< closed because the server did not respond
+    bool _is_stalled = false;  ///< closed because the server did not respond
 };
 
 }  // namespace ycsbpy::engine

@@ -20,7 +20,7 @@ namespace ycsbpy::engine {
 
 /// Detects unresponsive stores, and redirects their requests. A CRTP base of `Worker`.
 template <class Worker>
-class SilentStores {
+class UnresponsiveStores {
   protected:
     [[nodiscard]] const StoreContacts& stores() const noexcept { return _stores; }
 
@@ -49,7 +49,7 @@ class SilentStores {
             some_are_late = some_are_late || connection.is_late(now);
             data_received(connection.store_id(), connection.received_ns());
             if (connection.is_late(now) && !connection.is_lost()) {
-                _stores.waiting(connection.store_id(), connection.address(), connection.silent_ns(),
+                _stores.waiting(connection.store_id(), connection.address(), connection.stalled_since_ns(),
                                 connection.in_flight());
             }
         });
@@ -124,18 +124,18 @@ class SilentStores {
                 continue;
             }
             auto& connection = self()._links.at(client.connection);
-            const bool is_silent = connection.is_late(now);
-            if (connection.is_lost() || (!is_silent && now - client.sent_ns < kLateNs)) {
+            const bool is_stalled = connection.is_late(now);
+            if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kLateNs)) {
                 continue;  // `drain_lost` handles the requests of lost connections
             }
             const std::string_view key = self().whole_key(client);
             const tikv::CachedRegion* const region = self()._regions.find(key);
             const bool has_moved = region != nullptr && region->store_id != client.store_id;
-            if (has_moved && !is_silent && !self().may_send_twice(client) &&
+            if (has_moved && !is_stalled && !self().may_send_twice(client) &&
                 self()._links.is_writing(client.store_id, now)) {
                 continue;  // a store also answers the writes that it proposed before it lost the leadership
             }
-            if (is_silent || has_moved) {  // all Regions of the store may have new leaders
+            if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
                 self()._shared.questions.suspect_store(client.store_id);
             } else {
                 self().ask_again(key);

@@ -25,8 +25,8 @@ class StoreContacts {
     void data_received(std::uint64_t store_id, std::int64_t at) {
         Contact& contact = _contacts[store_id];
         contact.received_ns = std::max(contact.received_ns, at);
-        if (contact.silent_ns != 0 && contact.received_ns > contact.silent_ns) {
-            contact.silent_ns = 0;
+        if (contact.stalled_since_ns != 0 && contact.received_ns > contact.stalled_since_ns) {
+            contact.stalled_since_ns = 0;
             contact.affected = contact.waiting = contact.counted = 0;
             contact.failures = 0;
             _unreachable_stores -= std::exchange(contact.is_unreachable, false) ? 1 : 0;
@@ -35,14 +35,14 @@ class StoreContacts {
 
     /// Count operations that have been waiting for a store since `since`.
     void waiting(std::uint64_t store_id, const std::string& address, std::int64_t since, std::uint64_t operations) {
-        Contact& contact = silent(store_id, address, since);
+        Contact& contact = mark_stalled(store_id, address, since);
         contact.affected += operations - take(contact.counted, operations);
         contact.waiting += operations;
     }
 
     /// Count operations that were waiting on a connection that was lost.
     void lost(std::uint64_t store_id, const std::string& address, std::int64_t at, std::uint64_t operations) {
-        Contact& contact = silent(store_id, address, at);
+        Contact& contact = mark_stalled(store_id, address, at);
         contact.affected += operations - take(contact.waiting, operations);
     }
 
@@ -107,8 +107,8 @@ class StoreContacts {
     /// Merge another thread's view of the stores.
     void add(const StoreContacts& other) {
         for (const auto& [store_id, theirs] : other._contacts) {
-            if (theirs.silent_ns != 0) {
-                silent(store_id, theirs.address, theirs.silent_ns).affected += theirs.affected;
+            if (theirs.stalled_since_ns != 0) {
+                mark_stalled(store_id, theirs.address, theirs.stalled_since_ns).affected += theirs.affected;
             }
             _contacts[store_id].received_ns = std::max(_contacts[store_id].received_ns, theirs.received_ns);
         }
@@ -119,7 +119,7 @@ class StoreContacts {
         std::vector<LostStore> all;
         for (const auto& [store_id, contact] : _contacts) {
             if (contact.is_lost(now)) {
-                all.push_back({store_id, contact.address, contact.silent_ns, contact.affected});
+                all.push_back({store_id, contact.address, contact.stalled_since_ns, contact.affected});
             }
         }
         return all;
@@ -135,8 +135,9 @@ class StoreContacts {
         std::string_view error;  ///< error of the last connection that failed
         std::string detail;
         std::int64_t received_ns = 0;
-        std::int64_t silent_ns = 0;  ///< since when the thread has waited without a response; 0: it does not wait
-        std::uint64_t affected = 0;  ///< operations that have waited for it since `silent_ns`
+        std::int64_t stalled_since_ns =
+            0;                       ///< since when the thread has waited without a response; 0: it does not wait
+        std::uint64_t affected = 0;  ///< operations that have waited for it since `stalled_since_ns`
         std::uint64_t waiting = 0;   ///< operations on connections that are still open
         std::uint64_t counted = 0;   ///< the previous value of `waiting`, which `affected` already includes
         bool is_unreachable = false;
@@ -144,7 +145,7 @@ class StoreContacts {
         std::int64_t retry_ns = 0;   ///< when to try the next connection
 
         [[nodiscard]] bool is_lost(std::int64_t now) const noexcept {
-            return silent_ns != 0 && received_ns <= silent_ns && now - silent_ns >= kLongNs;
+            return stalled_since_ns != 0 && received_ns <= stalled_since_ns && now - stalled_since_ns >= kLongNs;
         }
     };
 
@@ -155,10 +156,10 @@ class StoreContacts {
         return taken;
     }
 
-    Contact& silent(std::uint64_t store_id, const std::string& address, std::int64_t since) {
+    Contact& mark_stalled(std::uint64_t store_id, const std::string& address, std::int64_t since) {
         Contact& contact = _contacts[store_id];
         contact.address = address;
-        contact.silent_ns = contact.silent_ns == 0 ? since : std::min(contact.silent_ns, since);
+        contact.stalled_since_ns = contact.stalled_since_ns == 0 ? since : std::min(contact.stalled_since_ns, since);
         return contact;
     }
 

@@ -46,7 +46,7 @@ namespace ycsbpy::engine {
 class Worker final : public ClientLoop<Worker, Client, Shared>,
                      private BatchParts<Worker>,
                      private DataChecks<Worker>,
-                     private SilentStores<Worker>,
+                     private UnresponsiveStores<Worker>,
                      private RegionSearch<Worker>,
                      private RequestQueue<Worker>,
                      private PessimisticLocks<Worker>,
@@ -101,11 +101,11 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     [[nodiscard]] StoreCounts& store_counts() noexcept { return _store_counts; }
     [[nodiscard]] TimeSums& times() noexcept { return _times; }
     [[nodiscard]] KeySample& key_sample() noexcept { return _key_sample; }
-    using SilentStores<Worker>::stores;
+    using UnresponsiveStores<Worker>::stores;
 
     // ---- called by connections
 
-    using SilentStores<Worker>::store_ready;
+    using UnresponsiveStores<Worker>::store_ready;
 
     /// Queue a client's command again, because the connection discarded it unsent.
     void not_sent(std::uint32_t index, std::int64_t now) {
@@ -156,7 +156,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     friend class RequestQueue<Worker>;
     friend class RowReads<Worker>;
     friend class ServedCalls<Worker>;
-    friend class SilentStores<Worker>;
+    friend class UnresponsiveStores<Worker>;
     friend class Transactions<Worker>;
 
     static constexpr std::uint64_t kInbox = ~std::uint64_t{0};

@@ -14,7 +14,7 @@ from faultkit import stopped
 from ycsbpy.config import make_config
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ def run_with_a_stopped_store() -> tuple[Document, int, int]:
         assert store
         stopped_ns, is_due = 0, threading.Event()
 
-        class Clock(Silent):
+        class Clock(NullObserver):
             def progress(self, progress) -> None:
                 if progress.elapsed_ns >= BEFORE_S * SECOND:
                     is_due.set()

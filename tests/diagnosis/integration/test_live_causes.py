@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.diagnosis import IN_STORES
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.minicluster import MiniCluster
 
 
@@ -105,7 +105,7 @@ def test_the_diagnosis_of_workers_covers_all_shards(stores):
     assert "other_traffic" not in [each.rule for each in summary.findings]
 
 
-class Once(Silent):
+class Once(NullObserver):
     """Does something when the first operations of a phase have ended."""
 
     def __init__(self, action):

@@ -17,7 +17,7 @@ import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.minicluster import NullCluster
 
 pytestmark = pytest.mark.long
@@ -81,7 +81,7 @@ def dask(tmp_path: Path) -> Iterator[DaskCluster]:
         cluster.stop()
 
 
-class When(Silent):
+class When(NullObserver):
     """Does something once, when the workers have done a number of operations."""
 
     def __init__(self, ended: int, act: Callable[[], object]) -> None:

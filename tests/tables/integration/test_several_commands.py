@@ -26,7 +26,7 @@ INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
 @pytest.fixture(autouse=True)
 def _quick_beats(monkeypatch):
     monkeypatch.setattr(users, "BEAT_S", 0.1)
-    monkeypatch.setattr(users, "SILENT_S", 60)
+    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 60)
 
 
 def notes(table):
@@ -78,7 +78,7 @@ def test_two_runs_that_insert_are_told_of_shards(table):
 
 
 def test_a_killed_command_blocks_nothing(table, monkeypatch):
-    monkeypatch.setattr(users, "SILENT_S", 0.3)
+    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.3)
     ycsbpy.load(properties=table, recordcount=10)
     text = json.dumps(asdict(users.User("load", is_admitted=True)))
     ask("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write("user-1", text), None)

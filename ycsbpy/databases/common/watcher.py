@@ -119,7 +119,7 @@ class Reading:
     sampler: Sampler | None = None
     histories: Mapping[str, History] = field(default_factory=dict)
     is_tidb: bool = False
-    silent: str = ""
+    unresponsive_server: str = ""
     """The address of a server that did not respond, if ``gap`` already reports it."""
 
 
@@ -191,7 +191,7 @@ class ServerWatcher:
     def servers(self) -> int:
         return len(self._first.reading.samples) if self._first else 0
 
-    async def silent_servers(self) -> tuple[str, ...]:
+    async def unresponsive_servers(self) -> tuple[str, ...]:
         expected = self._first.reading.samples if self._first else {}
         found = (await self._read_with_times()).reading.samples if expected else {}
         if len(found) >= len(expected):  # after a failover, other servers may have replaced them
@@ -320,7 +320,9 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
             restarted.append(address)
             continue
         if after is None or after.identity != before.identity or _has_new_processes(before, after):
-            is_explained = address == last.reading.silent or (last.reading.gap and not last.reading.samples)
+            is_explained = address == last.reading.unresponsive_server or (
+                last.reading.gap and not last.reading.samples
+            )
             if not is_explained:
                 gap = f"the counters of {address} (at the end, another server or none responded)"
             if after is not None:

@@ -74,7 +74,7 @@ async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Aw
     setup = _write_setup([by_identity.get(voter, {}) for voter in voters])
     quota = size_text(found[0].get("etcd_server_quota_backend_bytes")) if found else None
     setup = replace(setup, settings=chosen(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
-    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 2}, silent=silent)
+    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 2}, unresponsive_server=silent)
 
 
 def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:

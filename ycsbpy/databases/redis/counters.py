@@ -73,7 +73,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
     requests = {"UPDATE": 1 if has_hashes else 2}
     if silent:  # the settings of the other masters say nothing about this one
         gap = f"the counters of {silent} (no response to INFO)"
-        return Reading(samples, gap=gap, requests_per_record=requests, silent=silent)
+        return Reading(samples, gap=gap, requests_per_record=requests, unresponsive_server=silent)
     syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
     setup = Setup(
         syncs.waits,

@@ -14,7 +14,7 @@ from ycsbpy.databases.tidb.regions import RegionWatcher
 from ycsbpy.diagnosis.phases import Scraped, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.progress import Silent
+from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import later_by
 from ycsbpy.observe.pd_http import PdHttp
@@ -53,7 +53,7 @@ async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
         raise UsageError(f"--pd: the PD at {pd} belongs to another cluster than the TiDB at {tidb}")
 
 
-class ClusterWatcher(Silent):
+class ClusterWatcher(NullObserver):
     """Extends the SQL watcher's results with metrics from TiKV stores and TiDB nodes, and the Region counts of
     ``tables``."""
 
@@ -69,8 +69,8 @@ class ClusterWatcher(Silent):
     def servers(self) -> int:
         return self._sql.servers
 
-    async def silent_servers(self) -> tuple[str, ...]:
-        return await self._sql.silent_servers()
+    async def unresponsive_servers(self) -> tuple[str, ...]:
+        return await self._sql.unresponsive_servers()
 
     def progress(self, progress: Progress) -> None:
         if self._stores is not None:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.tikv.disk_reserve import NO_RESERVE, SHARE, Reserve, reserve_of, reserves_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Kind, make_problem
-from ycsbpy.measure.progress import Observers, Silent
+from ycsbpy.measure.progress import NullObserver, Observers
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
@@ -41,7 +41,7 @@ _USUAL_REPLICAS = 3
 _MAKE_ROOM = "add space, or restart the stores with a smaller storage.reserve-space"
 
 
-class DiskWatch(Silent):
+class DiskWatch(NullObserver):
     """Predicts from a load's progress when the load must stop to avoid filling a disk.
 
     ``size`` is the load's size in bytes, or 0 if unknown. ``reserves`` maps store IDs to disk reserves. A store that

@@ -56,7 +56,9 @@ _LATE_S = 1.0
 """The interval at which PD is polled for a new leader while a response is overdue."""
 _WRITE_S = 4.0
 """The minimum time that a write waits for its response, even if the Region has a new leader."""
-_SILENT = Failure("store_silent", Proof.NOTHING, "the store did not respond, and another one is now the leader")
+_STALLED_STORE_FAILURE = Failure(
+    "store_silent", Proof.NOTHING, "the store did not respond, and another one is now the leader"
+)
 _GROUP = 512
 """The maximum number of keys in one request."""
 _GROUP_BYTES = 2**20
@@ -290,7 +292,7 @@ class RegionCalls:
             self._directory.forget_stores()
             return failure_by_status(error.code().name, error.details() or "")
         if answer is None:
-            return _SILENT
+            return _STALLED_STORE_FAILURE
         if answer.HasField("region_error"):
             return self._learn(key, region, answer.region_error)
         text = getattr(answer, "error", "")

@@ -106,7 +106,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
 @pytest.mark.parametrize("other", ["drop --yes", "load -p dropdata=true -p fieldcount=2 -p recordcount=5"])
 @pytest.mark.each_value_once
 def test_a_load_that_stood_still_stops_if_its_table_was_taken(server, table, other, monkeypatch):
-    monkeypatch.setattr(users, "SILENT_S", 0.2)
+    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.2)
     with started(server, "load --target 20", table=table, **{**SHAPE, "recordcount": 10_000}) as load:
         assert until(lambda: any('"is_admitted": true' in text for text in notes(server, table).values()))
         load.send_signal(signal.SIGSTOP)
