@@ -20,7 +20,7 @@ TESTS = (
     *("insert", "delete", "select_random_points", "select_random_ranges"),
 )
 RAND_TYPES = ("uniform", "gaussian", "special", "pareto", "zipfian")
-MOST_ROWS = 2_000_000_000
+MAX_ROWS = 2_000_000_000
 MAX_TABLES = 2000
 
 
@@ -68,8 +68,8 @@ class Keys:
     rand_zipfian_exp: float = 0.8
 
     def __post_init__(self) -> None:
-        if not 1 <= self.recordcount <= MOST_ROWS:
-            raise UsageError(f"recordcount: must be from 1 to {MOST_ROWS:,}, because the ids have 32 bits")
+        if not 1 <= self.recordcount <= MAX_ROWS:
+            raise UsageError(f"recordcount: must be from 1 to {MAX_ROWS:,}, because the ids have 32 bits")
         skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
         self.below: Callable[[Draw, int], int] = skewed.get(self.rand_type, Draw.uniform)
         """The sampler: returns a random number in ``range(count)``."""

@@ -85,8 +85,8 @@ def skewed(draw: Draw, mask: int, shift: int, count: int) -> int:
     return ((draw.between(0, mask) | draw.uniform(count)) + shift) % count + 1
 
 
-def text(draw: Draw, shortest: int, longest: int) -> str:
-    return draw.text(draw.between(shortest, longest))
+def text(draw: Draw, shortest: int, max_length: int) -> str:
+    return draw.text(draw.between(shortest, max_length))
 
 
 def description(draw: Draw) -> str:
@@ -102,8 +102,8 @@ def address(draw: Draw) -> tuple[str, ...]:
     return text(draw, 10, 20), text(draw, 10, 20), text(draw, 10, 20), draw.text(2), f"{draw.uniform(10_000):04}11111"
 
 
-def rate(draw: Draw, most_percent: int) -> Decimal:
-    return draw.between(0, most_percent * 100) * Decimal("0.0001")
+def rate(draw: Draw, max_percent: int) -> Decimal:
+    return draw.between(0, max_percent * 100) * Decimal("0.0001")
 
 
 @cache

@@ -56,19 +56,19 @@ cdef class Channel:
     cdef object loop
     cdef object go_on
     cdef string rest  # the received part of an incomplete message
-    cdef size_t longest_message
+    cdef size_t max_message_bytes
     cdef bint is_blocked  # whether the channel waits for the socket to become writable
     cdef int64_t deadline_ns  # deadline of the oldest pending call; 0 if there is none
     cdef int64_t limit_ns  # timeout of the oldest pending call
     cdef object timer
     cdef int64_t timer_ns
 
-    cdef open(self, wire, int fd, str server, size_t longest_message):
+    cdef open(self, wire, int fd, str server, size_t max_message_bytes):
         self.wire = wire
         self.stream = <ByteStream*> PyCapsule_GetPointer(wire._capsule(), "ycsbpy.ByteStream")
         self.fd = fd
         self.server = server
-        self.longest_message = longest_message
+        self.max_message_bytes = max_message_bytes
         self.loop = _asyncio.get_running_loop()
         self.go_on = finished_future(self.loop)
         self.loop.add_reader(fd, self._receive)
@@ -142,7 +142,7 @@ cdef class Channel:
                     raise RuntimeError(self.stream.problem().decode("utf-8", "replace"))
                 self.offer(string_view(room, arrived))
         except OverflowError:
-            return self.lose("result_too_large", f"a result has more than {self.longest_message >> 20} MiB")
+            return self.lose("result_too_large", f"a result has more than {self.max_message_bytes >> 20} MiB")
         except RuntimeError as error:
             return self.lose("connection_lost", str(error))
         if self.output().size() != 0:
@@ -159,7 +159,7 @@ cdef class Channel:
         else:
             self.rest.append(arrived.data(), arrived.size())
             self.rest.erase(0, <size_t> self.use(string_view(self.rest.data(), self.rest.size())))
-        if self.rest.size() > self.longest_message:
+        if self.rest.size() > self.max_message_bytes:
             raise OverflowError
         return 0
 

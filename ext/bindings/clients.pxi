@@ -16,7 +16,7 @@ cdef class Turns:
     cdef public uint64_t given_up
     cdef readonly str stopped_by
     cdef readonly object stopped_ns
-    cdef uint64_t _most
+    cdef uint64_t _max_count
     cdef uint64_t _first
     cdef uint64_t _step
     cdef str _catch_up
@@ -29,14 +29,14 @@ cdef class Turns:
         self.deadline_ns = deadline_ns
         self.stopped_by = ""
         self.stopped_ns = 0
-        self._most = UINT64_MAX if count is None or count > UINT64_MAX else count
+        self._max_count = UINT64_MAX if count is None or count > UINT64_MAX else count
         self._first = shard.index
         self._step = shard.count
         self._catch_up = catch_up
         self._late_start_ns = 0
 
     cpdef take(self):
-        if self.stopped_by or self.taken == self._most:
+        if self.stopped_by or self.taken == self._max_count:
             return None
         self.taken += 1
         return self._first + (self.taken - 1) * self._step
@@ -62,7 +62,7 @@ cdef class Turns:
         return True
 
     def stop(self, str reason not None, now_ns):
-        if not self.stopped_by and self.begun + self.given_up != self._most:
+        if not self.stopped_by and self.begun + self.given_up != self._max_count:
             self.stopped_by = reason
             self.stopped_ns = now_ns
 

@@ -57,7 +57,7 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         double real
 
     cdef cppclass Reply:
-        size_t most_bytes
+        size_t max_bytes
         bool is_complete
         bool is_in_transaction
         bool has_run
@@ -106,7 +106,7 @@ cdef extern from "servers/redis/own_replies.hpp" namespace "ycsbpy::redis" nogil
         nil
 
     cdef cppclass OwnReplies:
-        size_t most_bytes
+        size_t max_bytes
         ReplyKind kind
         string_view text
         int64_t number

@@ -40,7 +40,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
 
     cdef cppclass QueueSettings:
         vector[string] fields
-        size_t most_bytes
+        size_t max_bytes
         bool blind_updates
         bool keeps_key_order
         bool has_times

@@ -29,7 +29,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
 
     cdef cppclass ServerPlan(PhasePlan):
         string codec
-        uint64_t longest_message
+        uint64_t max_message_bytes
 
     shared_ptr[TlsContext] make_tls(const TlsFiles&, const TlsRules&) except +
 

@@ -30,25 +30,25 @@ cdef inline bint is_small(value, int64_t* number) noexcept:
     return not is_too_large and -SMALL < number[0] < SMALL
 
 
-cdef int64_t count_of(value, int64_t least, int64_t most, str name) except -1:
+cdef int64_t count_of(value, int64_t least, int64_t maximum, str name) except -1:
     cdef int64_t count
     try:
         count = integer_of(value, name)
     except OverflowError:
         count = -1
-    if count < least or count > most:
-        raise ValueError(f"{name} must be from {least} to {most:,}, not {value!r:.40}")
+    if count < least or count > maximum:
+        raise ValueError(f"{name} must be from {least} to {maximum:,}, not {value!r:.40}")
     return count
 
 
-cdef double number_of(value, double most, str name) except -1:
+cdef double number_of(value, double maximum, str name) except -1:
     cdef double number
     try:
         number = value
     except TypeError:
         raise TypeError(f"{name} must be a number, not {value!r:.40}") from None
-    if not 0 <= number <= most:
-        allowed = "0 or more" if most == INFINITY else f"from 0 to {most:g}"
+    if not 0 <= number <= maximum:
+        allowed = "0 or more" if maximum == INFINITY else f"from 0 to {maximum:g}"
         raise ValueError(f"{name} must be {allowed}, not {value!r:.40}")
     return number
 

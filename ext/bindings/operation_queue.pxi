@@ -12,7 +12,7 @@ from ycsbpy._native.workload import Operation as _Operation
 
 cdef size_t BLOCK_BYTES = 1 << 16
 cdef int64_t BLOCK_NS = 1_000_000  # maximum time before control returns to the event loop
-cdef uint64_t LONGEST_SCAN = (1 << 31) - 1
+cdef uint64_t MAX_SCAN_LENGTH = (1 << 31) - 1
 cdef int64_t NO_FIELD = -1
 
 
@@ -52,11 +52,11 @@ cdef class OperationQueue:
     cdef readonly str unsupported_reason
     cdef readonly object refused
 
-    def __cinit__(self, form, limits, *, size_t most_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
+    def __cinit__(self, form, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
                   due_ns):
         cdef QueueSettings settings
         settings.fields = [name.encode() for name in form.fields]
-        settings.most_bytes = most_bytes
+        settings.max_bytes = max_bytes
         settings.blind_updates = blind_updates
         settings.keeps_key_order = keeps_key_order
         settings.has_times = due_ns is not None
@@ -127,7 +127,7 @@ cdef class OperationQueue:
         cdef uint64_t ttl = op.key_number if self._has_ttls and kind == OpKind.insert else 0
         if kind == OpKind.scan and not self._scans:
             return "is a scan"
-        if kind == OpKind.scan and not 0 < scan_length <= LONGEST_SCAN:
+        if kind == OpKind.scan and not 0 < scan_length <= MAX_SCAN_LENGTH:
             return f"scans {scan_length:,} records"
         if self._text_keys and not is_text(<bytes> key):
             return "has a key that is no text"

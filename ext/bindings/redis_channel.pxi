@@ -73,12 +73,12 @@ cdef class RedisChannel(Channel):
     cdef bint will_send  # whether a send is already planned for this event loop iteration
     cdef bint is_retired
 
-    def __init__(self, wire, int fd, str server, *, double seconds, size_t most_bytes, errors):
-        self.parser.most_bytes = most_bytes
+    def __init__(self, wire, int fd, str server, *, double seconds, size_t max_bytes, errors):
+        self.parser.max_bytes = max_bytes
         self.errors = errors
         self.call_limit_ns = <int64_t> (seconds * 1e9)
         self.unsent, self.waiting, self.answered, self.arrays = [], _deque(), [], []
-        self.open(wire, fd, server, most_bytes)
+        self.open(wire, fd, server, max_bytes)
 
     def ask(self, bytes commands not None, Py_ssize_t count):
         if not self.is_open:

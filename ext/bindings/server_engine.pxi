@@ -101,11 +101,11 @@ cdef class Wire:
 @cython.final
 @cython.no_gc_clear
 cdef class ServerEngine(PhaseEngine):
-    def __init__(self, source, str codec not None, answer, *, uint64_t longest_message, **general):
+    def __init__(self, source, str codec not None, answer, *, uint64_t max_message_bytes, **general):
         cdef ServerPlan plan
         self.fill(&plan, source, general)
         plan.codec = codec.encode()
-        plan.longest_message = longest_message
+        plan.max_message_bytes = max_message_bytes
         self._kept.append(answer)
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
             source._capsule(), "ycsbpy.OperationSource"

@@ -101,15 +101,15 @@ cdef class SqlChannel(Channel):
     cdef object lookup_timer  # while this connection waits for the lookup of another connection
     cdef str problem  # why the connection was closed
 
-    def __init__(self, wire, int fd, str server, *, str codec, login, size_t most_prepared, size_t most_bytes, errors):
+    def __init__(self, wire, int fd, str server, *, str codec, login, size_t max_prepared, size_t max_bytes, errors):
         if codec == "postgres":
-            self.codec.reset(new PostgresStatements(login[0].encode(), most_prepared))
+            self.codec.reset(new PostgresStatements(login[0].encode(), max_prepared))
         else:
-            self.codec.reset(new MysqlStatements(most_prepared))
-        self.codec.get().reply.most_bytes = most_bytes
+            self.codec.reset(new MysqlStatements(max_prepared))
+        self.codec.get().reply.max_bytes = max_bytes
         self.errors = errors
         self.queued = []
-        self.open(wire, fd, server, most_bytes)
+        self.open(wire, fd, server, max_bytes)
         self.outbox = outbox_of(self.loop)
 
     @property
@@ -169,7 +169,7 @@ cdef class SqlChannel(Channel):
 
     cdef wait_for_lookup(self, types):
         """Wait for another connection that is already looking up the same parameter types."""
-        seconds = min(types.longest_wait_s, self.limit_ns / 1e9 / 4)
+        seconds = min(types.max_wait_s, self.limit_ns / 1e9 / 4)
         resume = _partial(self._stop_waiting, self.current)
         self.lookup_timer = self.loop.call_later(seconds, resume, None)
         types.lookup.add_done_callback(resume)

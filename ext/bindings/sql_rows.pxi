@@ -42,7 +42,7 @@ cdef class Batch:
 @cython.final
 cdef class WaitingRows:
     cdef dict inserts
-    cdef Py_ssize_t most_bytes
+    cdef Py_ssize_t max_bytes
     cdef Py_ssize_t size
     cdef list earlier_rows  # the current record's rows, except the last one
     cdef Insert last_insert  # most records have one row, which then needs no list
@@ -51,9 +51,9 @@ cdef class WaitingRows:
     cdef dict last_batches  # the latest batch of each insert
     cdef uint64_t record
 
-    def __init__(self, dict inserts not None, Py_ssize_t most_bytes):
+    def __init__(self, dict inserts not None, Py_ssize_t max_bytes):
         self.inserts = inserts
-        self.most_bytes = most_bytes
+        self.max_bytes = max_bytes
         self.earlier_rows = []
         self.batches = []
         self.last_batches = {}
@@ -65,7 +65,7 @@ cdef class WaitingRows:
 
     @property
     def is_full(self):
-        return self.size >= self.most_bytes
+        return self.size >= self.max_bytes
 
     def try_add(self, text, tuple values not None):
         cdef Insert insert = self.inserts.get(text)
@@ -80,7 +80,7 @@ cdef class WaitingRows:
                 size += NUMBER_BYTES
             else:
                 return None
-        if self.size + size >= self.most_bytes:
+        if self.size + size >= self.max_bytes:
             return None
         self.add(insert, values, size)
         return size

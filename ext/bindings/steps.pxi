@@ -131,7 +131,7 @@ cdef class RecordLoop(_Relay):
         self.db.check()
         self.end_record()
         self.count += 1
-        if self.count == self.size or self.count >= <uint64_t> self.blocks.most_in_transaction:
+        if self.count == self.size or self.count >= <uint64_t> self.blocks.max_transaction_records:
             return self.count
         return self.wait_for(self.begin())
 

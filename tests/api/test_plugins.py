@@ -161,7 +161,7 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
             return summary
 
     async def check_server(driver, intent):
-        driver.events.append((intent.operations, intent.largest_record))
+        driver.events.append((intent.operations, intent.max_record_bytes))
 
     record = Capabilities(
         check_job=lambda driver, _: driver.events.append("check"), check_server=check_server, watcher=Watcher

@@ -28,7 +28,7 @@ def test_what_is_read(tmp_path: Path, text: str, histogram: LengthHistogram, lon
     path = tmp_path / "hist.txt"
     path.write_text(text)
     assert read_length_histogram(path) == histogram
-    assert histogram.longest == longest
+    assert histogram.max_length == longest
 
 
 HEAD = "the first line has to be BlockSize, a tab and a number of bytes"

@@ -338,7 +338,7 @@ def addresses_of_each_database(host):
 def automatic_count(address, monkeypatch, cores=8, usable=8):
     """No server is contacted."""
     monkeypatch.setattr("os.cpu_count", lambda: cores)
-    monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: usable)
+    monkeypatch.setattr("ycsbpy.runner.processes.max_processes", lambda: usable)
     job = job_of(**address, **LONG, engine="python")
     return workers._helpful_count(job, database_of(job.database, job.config))
 
@@ -402,14 +402,14 @@ def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
     ],
 )
 def test_auto_is_advised_where_it_helps(plan, cores, advice, monkeypatch):
-    monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: cores)
+    monkeypatch.setattr("ycsbpy.runner.processes.max_processes", lambda: cores)
     assert re.search(advice, advice_on_processes(PhasePlan(Phase.RUN, None, **plan), driver_of_pd("pd.invalid:1")))
 
 
 @pytest.mark.parametrize(("cores", "is_advised"), [(2, False), (4, True)])
 def test_auto_is_not_advised_if_the_local_server_would_keep_the_other_core(cores, is_advised, monkeypatch):
     monkeypatch.setattr("os.cpu_count", lambda: cores)
-    monkeypatch.setattr("ycsbpy.runner.processes.most_processes", lambda: cores)
+    monkeypatch.setattr("ycsbpy.runner.processes.max_processes", lambda: cores)
     advice = advice_on_processes(PhasePlan(Phase.RUN, None, clients=8), driver_of_pd("127.0.0.1:1"))
     assert ("--workers auto" in advice) == is_advised
 

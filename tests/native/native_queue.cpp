@@ -52,8 +52,8 @@ std::string key_text(std::size_t key) {
 
 class Trial {
   public:
-    explicit Trial(std::uint64_t seed, std::size_t most_bytes)
-        : _random(seed), _queue({.fields = {"field0"}, .most_bytes = most_bytes, .keeps_key_order = true}) {
+    explicit Trial(std::uint64_t seed, std::size_t max_bytes)
+        : _random(seed), _queue({.fields = {"field0"}, .max_bytes = max_bytes, .keeps_key_order = true}) {
         std::array<Planned, kKeys> next{};
         for (std::uint64_t number = 0; number < kOperations; ++number) {
             const std::size_t key = _random() % kKeys;
@@ -165,7 +165,7 @@ class Trial {
 
 void further_fields_are_limited() {
     OperationQueue queue({.fields = {"field0", "field1"}});
-    for (std::size_t added = 0; added < OperationQueue::kMostOtherFields; ++added) {
+    for (std::size_t added = 0; added < OperationQueue::kMaxExtraFields; ++added) {
         CHECK(queue.add_field("other") == static_cast<std::int64_t>(2 + added));
     }
     CHECK(queue.add_field("one too many") == -1);

@@ -97,7 +97,7 @@ struct Phase {
         plan.clients = clients;
         plan.count = count;
         plan.timeout_ns = timeout_ms * 1'000'000;
-        plan.longest_message = 1000;
+        plan.max_message_bytes = 1000;
         return plan;
     }
     static OperationSource source_of(OpKind kind) {

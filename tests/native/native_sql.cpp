@@ -151,17 +151,17 @@ std::string types(const std::string& request) {
 
 void postgres_prepares_once_unless_it_is_behind_a_pooler() {
     const std::string deleted = pg::complete("DELETE 1") + pg::kReady;
-    for (const std::size_t most_prepared : {0, 1}) {
-        Rig rig(sql_setup<postgres::Session>(true, most_prepared));
+    for (const std::size_t max_prepared : {0, 1}) {
+        Rig rig(sql_setup<postgres::Session>(true, max_prepared));
         rig.begin(OpKind::remove);
         const std::string first = rig.sent();
-        CHECK(types(first) == "PBES" && (first.find("s_1") != std::string::npos) == (most_prepared != 0));
+        CHECK(types(first) == "PBES" && (first.find("s_1") != std::string::npos) == (max_prepared != 0));
         rig.feed(pg::kBound + deleted);
         rig.begin(OpKind::remove);
-        CHECK(types(rig.sent()) == (most_prepared != 0 ? "BES" : "PBES"));
+        CHECK(types(rig.sent()) == (max_prepared != 0 ? "BES" : "PBES"));
         rig.feed(pg::error("42501") + pg::kReady);
         rig.begin(OpKind::read);
-        CHECK(types(rig.sent()) == (most_prepared != 0 ? "CPBES" : "PBES"));
+        CHECK(types(rig.sent()) == (max_prepared != 0 ? "CPBES" : "PBES"));
     }
 }
 

@@ -17,7 +17,7 @@ using Kind = ycsbpy::redis::Reply::Kind;
 /// Each value as its depth, its sign and its content, with a full stop after each reply; then the exception, if any.
 inline std::string parsed(std::string_view bytes, std::size_t step) {
     OwnReplies parser;
-    parser.most_bytes = 4000;
+    parser.max_bytes = 4000;
     std::string seen;
     std::size_t open_arrays = 0;
     const auto receive = [&](std::string_view arrived) {

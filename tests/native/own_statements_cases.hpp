@@ -31,7 +31,7 @@ inline std::string text_of(const sql::Reply& reply) {
     if (!reply.error_code.empty()) {
         return "error " + reply.error_code;
     }
-    CHECK(reply.cells.size() == reply.rows * reply.columns && reply.value_bytes() <= 2 * reply.most_bytes);
+    CHECK(reply.cells.size() == reply.rows * reply.columns && reply.value_bytes() <= 2 * reply.max_bytes);
     std::string text = std::to_string(reply.changed) + " changed";
     for (const sql::Reply::Cell& cell : reply.cells) {
         text += ", ";
@@ -84,7 +84,7 @@ struct Protocol {
     /// The results of all exchanges, if the one at `place` gets these `replies` instead of its own.
     [[nodiscard]] std::string results(std::size_t place, const std::string& replies, std::size_t step) const {
         auto codec = new_codec();
-        codec->reply.most_bytes = 1000;
+        codec->reply.max_bytes = 1000;
         std::string all;
         for (std::size_t number = 0; number <= place + 1 && number < exchanges.size() && codec; ++number) {
             const Exchange& exchange = exchanges[number];

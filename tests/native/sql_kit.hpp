@@ -15,10 +15,10 @@ using Values = std::vector<std::optional<std::string>>;
 
 /// A statement has at most two keys or rows. Without batches, the one for reads is prepared at once.
 template <class Session>
-Setup sql_setup(bool is_batch, std::size_t most_prepared) {
+Setup sql_setup(bool is_batch, std::size_t max_prepared) {
     const auto answer = [=](const Words& question) {
         if (question[0] == "settings") {
-            return Words{"0", is_batch ? "1" : "0", "2", "2", std::to_string(most_prepared), "40000000"};
+            return Words{"0", is_batch ? "1" : "0", "2", "2", std::to_string(max_prepared), "40000000"};
         }
         std::string text = question[0] == "insert" ? "INSERT" : "SELECT";
         text = question[0] == "update" ? "UPDATE" : text;

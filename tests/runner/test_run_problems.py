@@ -19,7 +19,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _reach, is_unsteady
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import Watch
-from ycsbpy.runner.run_problems import commonest_error, most_frequent, problems_of
+from ycsbpy.runner.run_problems import commonest_error, describe_top_error, problems_of
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
@@ -420,4 +420,4 @@ def test_the_commonest_error_counts_all_kinds_of_operations_and_outcomes():
     ],
 )
 def test_the_advice_on_a_conflict_fits_what_was_repeated(calls, advice):
-    assert advice in most_frequent([ErrorCount("buy", "FAILED", "deadlock", 5)], calls)
+    assert advice in describe_top_error([ErrorCount("buy", "FAILED", "deadlock", 5)], calls)

@@ -84,7 +84,7 @@ def test_a_weak_sign_leads_to_the_whole_hole(suspects, runs):
 
 
 def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
-    monkeypatch.setattr(holes, "_MOST_READ_EXACTLY", 1000)
+    monkeypatch.setattr(holes, "_MAX_EXHAUSTIVE_READS", 1000)
     monkeypatch.setattr(holes, "_AT_ONCE", 16)
     driver = AllBut(range(99 * 10**7, 10**9))
     found = search(driver, Suspects.at(10**9), range(10**9))

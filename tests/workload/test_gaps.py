@@ -46,12 +46,12 @@ def test_gaps_are_sets(numbers, others, records, count):
 
 @given(NUMBERS, st.integers(1, 10))
 def test_joined_gaps_excuse_no_more_records(numbers, count):
-    joined = gaps_of(numbers).at_most(count)
+    joined = gaps_of(numbers).merge_down_to(count)
     assert len(joined.gaps) <= count
     assert numbers <= numbers_in(joined)
     for gap in joined:
-        assert gap.most_missing == len(numbers & set(gap.records))
-        assert gap.is_exact == (gap.most_missing == len(gap.records))
+        assert gap.max_missing == len(numbers & set(gap.records))
+        assert gap.is_exact == (gap.max_missing == len(gap.records))
 
 
 @given(st.sets(st.integers(5, 59), max_size=50))

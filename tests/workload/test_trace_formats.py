@@ -267,7 +267,7 @@ def test_a_wrong_line_that_was_only_read_ahead_is_a_warning(job_of, monkeypatch)
 @pytest.mark.parametrize(("lines", "is_named"), [(3, False), (30, True)])
 def test_a_run_says_if_it_repeats_only_a_part_of_the_trace(job_of, monkeypatch, lines, is_named):
     monkeypatch.setattr("ycsbpy.commands.replay._SPARE", 0)
-    monkeypatch.setattr("ycsbpy.commands.replay._most_operations", lambda _: 5)
+    monkeypatch.setattr("ycsbpy.commands.replay._max_operations", lambda _: 5)
     with job_of("a,set,1\n" * lines, {"operationcount": 6}, preload=True) as job:
         problems = run_job(job).phases[0].problems
     assert any("only the first 5 operations were read" in problem.text for problem in problems) == is_named

@@ -128,8 +128,8 @@ class SqlChannel(Channel):
         *,
         codec: str,
         login: Sequence[object],
-        most_prepared: int,
-        most_bytes: int,
+        max_prepared: int,
+        max_bytes: int,
         errors: Any,
     ) -> None: ...
     @property
@@ -232,7 +232,7 @@ class Batch:
 class WaitingRows:
     """Buffers the rows that a load inserts, so that they can be sent in bulk."""
 
-    def __init__(self, inserts: dict[str, Any], most_bytes: int) -> None: ...
+    def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
     def of_record(self) -> list[tuple[Any, tuple[object, ...]]]:
         """The current record's (insert, values) pairs, which are not in a batch yet. The caller may change the list."""
@@ -293,11 +293,11 @@ class Exchange:
 class RedisChannel(Channel):
     """A Redis connection that pipelines all commands of one event loop iteration in one write.
 
-    ``seconds`` is the timeout of a request, and ``most_bytes`` limits the size of its replies. ``errors`` creates the
+    ``seconds`` is the timeout of a request, and ``max_bytes`` limits the size of its replies. ``errors`` creates the
     exceptions; see ``databases/redis/channels.py``.
     """
 
-    def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, most_bytes: int, errors: Any) -> None: ...
+    def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any) -> None: ...
     def ask(self, commands: bytes, count: int) -> Exchange:
         """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""
 

@@ -25,7 +25,7 @@ class OperationQueue:
         form: RecordForm,
         limits: DataLimits,
         *,
-        most_bytes: int,
+        max_bytes: int,
         blind_updates: bool,
         keeps_key_order: bool,
         has_ttls: bool,
@@ -310,7 +310,7 @@ class ServerEngine(PhaseEngine):
     """Runs one phase on a database other than TiKV, with a protocol codec from ``ext/servers/worker/codecs.cpp``.
 
     The codec calls ``answer`` from the engine's threads when it needs information from Python. A connection is closed
-    if a message exceeds ``longest_message`` bytes.
+    if a message exceeds ``max_message_bytes`` bytes.
     """
 
     def __init__(
@@ -319,7 +319,7 @@ class ServerEngine(PhaseEngine):
         codec: str,
         answer: Callable[[list[bytes]], Sequence[bytes | str | int]],
         *,
-        longest_message: int,
+        max_message_bytes: int,
         **general: Any,
     ) -> None: ...
     def add(self, thread: int, pool: int, ticket: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:

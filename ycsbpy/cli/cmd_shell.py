@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["shell"]
 
-_LONGEST_LINE = 64 * MIB
+_MAX_LINE_LENGTH = 64 * MIB
 
 
 @click.command()
@@ -78,7 +78,7 @@ def _numbered(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     if commands:
         yield from (("-c", line) for line in commands)
         return
-    for number, line in numbered_lines("-", _LONGEST_LINE):
+    for number, line in numbered_lines("-", _MAX_LINE_LENGTH):
         yield f"line {number}", line
 
 

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["replay", "trace"]
 
 _SHOWN = 10
-_MOST_SECONDS = 100 * 86_400
+_MAX_SKIPPED_SECONDS = 100 * 86_400
 _PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
 
 
@@ -64,9 +64,11 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     if (
         plan.arrival_seed is not None
         and plan.target
-        and first > (most := int(plan.target * _MOST_SECONDS / plan.batch))
+        and first > (max_first := int(plan.target * _MAX_SKIPPED_SECONDS / plan.batch))
     ):
-        raise UsageError(f"--from: the limit at this rate is {most}, because random times depend on all earlier ones")
+        raise UsageError(
+            f"--from: the limit at this rate is {max_first}, because random times depend on all earlier ones"
+        )
     size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
     for line in traced(
         job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, echo.say, size

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Output", "install", "output_may_be_lost"]
 
-MOST_WAITING = 10_000
+MAX_QUEUED_WRITES = 10_000
 """The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
 
 
@@ -90,7 +90,7 @@ class _Waiting(WritingThread):
 
     def put(self, text: bytes) -> None:
         """Queue data for writing, without blocking."""
-        if self._texts.qsize() >= MOST_WAITING:
+        if self._texts.qsize() >= MAX_QUEUED_WRITES:
             self.dropped = True
             with suppress(Empty):
                 self._texts.get_nowait()

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 __all__ = ["ControlServer", "Handler", "call", "dumps", "stop"]
 
-LONGEST_PATH = 100
-LONGEST_LINE = 1 << 24
+MAX_SOCKET_PATH_BYTES = 100
+MAX_LINE_BYTES = 1 << 24
 CONNECT_S = 5.0
 POLL_S = 0.05
 
@@ -59,7 +59,7 @@ def call(
         with _connected(home) as line, line.makefile("rb") as answers:
             line.settimeout(timeout_s)
             line.sendall(dumps({"do": do, **arguments}).encode() + b"\n")
-            for text in iter(lambda: answers.readline(LONGEST_LINE), b""):
+            for text in iter(lambda: answers.readline(MAX_LINE_BYTES), b""):
                 answer = json.loads(text)
                 if "message" in answer:
                     if notify is not None:
@@ -110,7 +110,7 @@ def _connected(home: Home) -> Iterator[socket.socket]:
 def _socket_path(home: Home) -> Iterator[str]:
     """Yield a path to the control socket that fits the length limit of Unix socket paths."""
     path = str(home.socket)
-    if len(os.fsencode(path)) <= LONGEST_PATH:
+    if len(os.fsencode(path)) <= MAX_SOCKET_PATH_BYTES:
         yield path
         return
     folder = os.open(home.path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
@@ -140,7 +140,7 @@ class ControlServer:
         except OSError as error:
             listener.close()
             raise ClusterError(f"cannot listen on {self._home.socket}: {error.strerror}") from None
-        self._server = await asyncio.start_unix_server(self._connected, sock=listener, limit=LONGEST_LINE)
+        self._server = await asyncio.start_unix_server(self._connected, sock=listener, limit=MAX_LINE_BYTES)
 
     async def __aexit__(self, *_exc: object) -> None:
         assert self._server is not None

@@ -46,7 +46,7 @@ REPLICATED = "every Region has its replicas and a leader"
 
 _KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
 _FIRST_S = 2.0
-_LONGEST_S = 5.0
+_MAX_DOWNTIME_S = 5.0
 _PAUSE_S = 2.0
 """The minimum gap between faults, in seconds, so that the cluster can recover."""
 
@@ -72,7 +72,7 @@ def planned_faults(seed: int, seconds: float) -> list[Fault]:
     while at_s < seconds - _PAUSE_S:
         kinds = kinds or draw.sample(_KINDS, len(_KINDS))
         kind = kinds.pop()
-        away_s = draw.uniform(1, _LONGEST_S) if kind in ("pause", "kill") else 0.0
+        away_s = draw.uniform(1, _MAX_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
         faults.append(Fault(at_s, kind, away_s, draw.randrange(2**32)))
         at_s += away_s + _PAUSE_S + draw.uniform(0, _PAUSE_S)
     return faults

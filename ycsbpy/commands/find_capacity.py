@@ -37,8 +37,8 @@ from ycsbpy.runner.run_problems import (
     SUMMARY_PROBLEM_KINDS,
     client_is_limit,
     cpu_advice,
+    describe_top_error,
     find_script_errors,
-    most_frequent,
     problems_of,
 )
 from ycsbpy.runner.stop import StopSignal
@@ -69,12 +69,12 @@ __all__ = ["RateSearch", "capacity_job", "capacity_search", "search_job", "valid
 _PROBE_SECONDS = 2
 _SPARE = 4
 """The headroom factor over the client count needed at low load. Clients are cheap, and latency grows with load."""
-_FEWEST_CLIENTS, _MOST_CLIENTS, _MOST_THREADS = 64, 4096, 256
+_FEWEST_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _ALL_BUSY, _AS_FAST = 0.95, 1.2
 _SAME_RATE = 1.005
 _WIDE = 1.12
 """The high/low ratio of the result's confidence interval above which a warning is issued."""
-_LONGEST_LIMIT_NS = NS_PER_SECOND
+_MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The highest latency limit that a search supports. Under overload, queueing must exceed it within one short step."""
 _CHOSEN_BY_SEARCH = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
@@ -163,7 +163,7 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
         if not slo.allowed:
             reason = "a search needs a percentile of the latency, or errors above 0%"
             raise UsageError(f"{slo}: {reason}; write for example --slo 'p99.9 < 20ms'")
-        if slo.figure != "errors" and slo.limit > _LONGEST_LIMIT_NS:
+        if slo.figure != "errors" and slo.limit > _MAX_SLO_LATENCY_NS:
             reason = "a search tests each rate for too few seconds to find limits above 1s"
             raise UsageError(f"{slo}: {reason}; write for example --slo '{slo.name} < 1s'")
     if all(slo.figure == "errors" for slo in limits):
@@ -304,7 +304,7 @@ class _Steps:
         self._workload = self._last = order.workload
         self._driver = driver
         self._order = replace(order, observer=_OnlyProgress(order.observer), sinks=Sinks(), start=None)
-        self._most_clients = max(plan.clients, _MOST_THREADS if isinstance(driver, SyncDriver) else _MOST_CLIENTS)
+        self._max_clients = max(plan.clients, _MAX_THREADS if isinstance(driver, SyncDriver) else _MAX_CLIENTS)
         self._service_ns = 0.0
         """The lowest mean service time of any phase so far, used as the service time at low load."""
         self._begun = 0
@@ -319,7 +319,7 @@ class _Steps:
         self._begun += 1
         seed = self._plan.arrival_seed
         self.clients = max(
-            self.clients, min(self._most_clients, _SPARE * needed(step.rate / self._plan.batch, self._service_ns))
+            self.clients, min(self._max_clients, _SPARE * needed(step.rate / self._plan.batch, self._service_ns))
         )
         plan = replace(
             self._plan,
@@ -342,7 +342,7 @@ class _Steps:
         This is the case if the count is at its maximum, all clients were busy, and service times were as at low load.
         """
         total = summary.series.get(TOTAL)
-        if total is None or self.clients < self._most_clients or not total.service.total:
+        if total is None or self.clients < self._max_clients or not total.service.total:
             return False
         is_fast = total.service.sum_ns / total.service.total < _AS_FAST * self._service_ns
         return is_fast and total.service.sum_ns > _ALL_BUSY * self.clients * summary.elapsed_ns
@@ -354,7 +354,7 @@ class _Steps:
         except ClusterError as error:  # SQL servers limit their connections
             if plan.clients <= self._accepted:
                 raise
-            self.clients = self._most_clients = self._accepted
+            self.clients = self._max_clients = self._accepted
             self._say(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
             return await self._phase(replace(order, plan=replace(plan, clients=self.clients)))
         self._accepted = plan.clients
@@ -464,7 +464,7 @@ class RateSearch:
     def _result(self, answer: Answer, limit: Limit, client_rate: float, clients: int, nearest: _Counted) -> Capacity:
         if answer.ending is Ending.TOO_LOW:
             limit = Limit.TOO_STRICT
-        elif answer.ending is Ending.AT_MOST:
+        elif answer.ending is Ending.MAX_RATE_REACHED:
             limit = Limit.MAX_RATE
         slo = self._slos[answer.slo_index]
         return Capacity(
@@ -476,7 +476,7 @@ class RateSearch:
             objective=str(slo),
             kind=_shown(self._slos, answer.slo_index).kind,
             points=self._points(answer.slo_index, nearest),
-            held=answer.ending in (Ending.HELD, Ending.AT_MOST),
+            held=answer.ending in (Ending.HELD, Ending.MAX_RATE_REACHED),
             stalls=answer.stalls,
             clients=clients,
             client_rate=client_rate,
@@ -551,7 +551,7 @@ def _is_worthless(summary: Summary) -> bool:
 
 
 def _nothing_succeeded(summary: Summary) -> Problem:
-    text = f"none succeeded in {_PROBE_SECONDS} s{most_frequent(summary.errors, summary.calls)}"
+    text = f"none succeeded in {_PROBE_SECONDS} s{describe_top_error(summary.errors, summary.calls)}"
     return make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 

@@ -142,7 +142,7 @@ def _check(config: Config, speed: float | None, *, is_misused: bool) -> None:
 
 
 def _check_size(store: TraceStore, config: Config) -> None:
-    in_flight = min(store.largest * config.integer("threadcount"), store.size)
+    in_flight = min(store.max_value_bytes * config.integer("threadcount"), store.size)
     if lack := lack_of_memory("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
         raise config.error("threadcount", lack)
 
@@ -154,10 +154,10 @@ def _with_room(store: TraceStore, config: Config, limits: DataLimits, database: 
     """
     if limits.any_bytes and limits.key_bytes is None and limits.record_bytes is None:
         return config
-    key, value = store.longest()
-    for what, longest, most in (("keys", key, limits.key_bytes), ("values", value, limits.record_bytes)):
-        if most is not None and longest > most:
-            raise NotSupportedError(f"the trace has {what} of up to {longest:,} bytes, and {database} holds {most:,}")
+    key, value = store.max_key_and_value_size()
+    for what, longest, limit in (("keys", key, limits.key_bytes), ("values", value, limits.record_bytes)):
+        if limit is not None and longest > limit:
+            raise NotSupportedError(f"the trace has {what} of up to {longest:,} bytes, and {database} holds {limit:,}")
     if limits.any_bytes or value <= config.integer("fieldlength"):
         return config
     return config.with_value("fieldlength", str(value), "the trace")
@@ -165,25 +165,25 @@ def _with_room(store: TraceStore, config: Config, limits: DataLimits, database: 
 
 def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float | None, say: Say) -> Iterator[Request]:
     """Yield only the trace operations that a run with these limits can reach, so that a trace may be of any length."""
-    most, last_at, beyond, said = math.inf, math.inf, 0, time.monotonic()
+    limit, last_at, beyond, said = math.inf, math.inf, 0, time.monotonic()
     is_ending = False
     for count, request in enumerate(reader, 1):
         yield request
         if count == 1 and limits is not None:
-            most = _most_operations(limits) + _SPARE
+            limit = _max_operations(limits) + _SPARE
             if speed and limits.max_seconds and request.at is not None:
                 last_at = request.at + limits.max_seconds * speed
-        if count >= most and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
-            most, last_at, is_ending = most + _FASTEST, request.at, True  # read the whole second, to get its rate
+        if count >= limit and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
+            limit, last_at, is_ending = limit + _FASTEST, request.at, True  # read the whole second, to get its rate
         beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
-        if count >= most or beyond > _SPARE:
+        if count >= limit or beyond > _SPARE:
             return
         if not count % 1024 and time.monotonic() - said > _SAY_EVERY_S:
             said = time.monotonic()
             say(f"{reader.name}: {count:,} operations read …{' (--duration reads only a part)' * (limits is None)}")
 
 
-def _most_operations(limits: RunSettings) -> float:
+def _max_operations(limits: RunSettings) -> float:
     if limits.stages:
         return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
     in_time = 1.01 * (limits.max_seconds or math.inf) * min(limits.target or _FASTEST, _FASTEST)

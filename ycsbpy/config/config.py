@@ -55,7 +55,7 @@ IN_URL = "the URL"
 """The origin label of values set by a database URL."""
 BY_SCHEME = "the URL's scheme"
 """The origin label of defaults implied by a URL's scheme. Any user setting overrides them."""
-_MOST_WARNINGS = 20
+_MAX_WARNINGS = 20
 
 
 class Rank(enum.IntEnum):
@@ -517,7 +517,7 @@ def _build(written: Sequence[_Written], warnings: list[str], *, lenient: bool, e
                 warnings.append(no_effect(printable(item.name), "it is for another database", where=item.where))
             elif name not in variables:
                 warnings.append(
-                    _unknown_property(item, table, extra, lenient=lenient, with_hint=len(warnings) < _MOST_WARNINGS)
+                    _unknown_property(item, table, extra, lenient=lenient, with_hint=len(warnings) < _MAX_WARNINGS)
                 )
         elif entry.ignored:
             warnings.extend(_ignored_property_warnings(entry, item))
@@ -532,8 +532,8 @@ def _build(written: Sequence[_Written], warnings: list[str], *, lenient: bool, e
                 entry = _instantiate_wildcard(entry, item)
                 table[entry.name] = entry
             settings[entry.name] = _setting(entry, final, warnings)
-    if len(warnings) > _MOST_WARNINGS:
-        warnings[_MOST_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MOST_WARNINGS:,}"]
+    if len(warnings) > _MAX_WARNINGS:
+        warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 

@@ -74,17 +74,17 @@ def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
     return "".join(blocks).removeprefix(_MARK)
 
 
-def numbered_lines(path: str | PathLike[str], longest: int) -> Generator[tuple[int, str], None, None]:
+def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tuple[int, str], None, None]:
     """Yield ``(line number, line)`` for each non-blank line of a file, keeping the newline.
 
-    Only one line is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``longest`` characters.
+    Only one line is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``max_length`` characters.
     """
     shown, number = file_name(path), 0
     with _opened(path, shown) as file:
-        while line := file.readline(longest + 1):
+        while line := file.readline(max_length + 1):
             number += 1
-            if len(line) > longest and line[-1] != "\n":
-                raise UsageError(f"{shown}:{number}: the line is too long; the limit is {longest / MIB:,g} MiB")
+            if len(line) > max_length and line[-1] != "\n":
+                raise UsageError(f"{shown}:{number}: the line is too long; the limit is {max_length / MIB:,g} MiB")
             line = line.removeprefix(_MARK)  # concatenated files have several
             if line and not line.isspace():
                 yield number, line

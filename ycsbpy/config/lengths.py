@@ -34,7 +34,7 @@ class LengthHistogram:
     counts: tuple[int, ...]
 
     @property
-    def longest(self) -> int:
+    def max_length(self) -> int:
         """The length of the longest value in bytes."""
         return len(self.counts) * self.block_size
 

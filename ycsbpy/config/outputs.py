@@ -16,7 +16,7 @@ __all__ = ["OutputSettings"]
 _RAW = ("raw", "csv", "hdrhistogram+raw")
 _SHOWN = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
 _EXPORTED = (50.0, 95.0, 99.0)
-_MOST_DIGITS = 12
+_MAX_PERCENTILE_DIGITS = 12
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +147,7 @@ def _percentiles(config: Config, default: tuple[float, ...]) -> tuple[float, ...
             raise config.error(name, f'"{printable(text, 40)}" is not a number') from None
         if not 0 < rank <= 100:
             raise config.error(name, f"{printable(text, 40)} is not above 0 and at most 100")
-        ranks.append(round(rank, _MOST_DIGITS))
+        ranks.append(round(rank, _MAX_PERCENTILE_DIGITS))
     if len(set(ranks)) != len(ranks):
         raise config.error(name, "contains a percentile twice")
     return tuple(ranks) or default

@@ -123,7 +123,7 @@ class WorkloadSettings:
         _check_integrity(config)
         _check_key_length(config)
         fieldlengths = _field_lengths(config)
-        longest = config.integer("fieldlength") if fieldlengths is None else fieldlengths.longest
+        longest = config.integer("fieldlength") if fieldlengths is None else fieldlengths.max_length
         _check_row_size(config, longest)
         warnings = _exponent_warnings(config)
         shard = _shard(config)
@@ -158,7 +158,7 @@ class WorkloadSettings:
     @property
     def largest_record(self) -> int:
         """The maximum total size of a record's field values, in bytes."""
-        return len(self.fieldnames) * (self.fieldlength if self.fieldlengths is None else self.fieldlengths.longest)
+        return len(self.fieldnames) * (self.fieldlength if self.fieldlengths is None else self.fieldlengths.max_length)
 
     def source_arguments(self) -> dict[str, Any]:
         """Return the keyword arguments for ``OperationSource``, except the seed. They are named like the fields."""
@@ -569,13 +569,13 @@ def _check_strict(config: Config) -> None:
         raise clash(config, "strict checks do not support deletes", "dataintegrity", "deleteproportion")
 
 
-def _most_key_bytes(config: Config) -> int:
+def _max_key_bytes(config: Config) -> int:
     """Return the maximum key length that TiKV accepts.
 
     TiKV's limit includes the keyspace prefix and, for transactions, an encoding of 9 bytes per 8 plus a terminator.
     """
-    most = MAX_KEY_BYTES // 9 * 8 - 1 if config.text("tikv.type") == "txn" else MAX_KEY_BYTES
-    return most - 4 if config.text("tikv.apiversion") == "V2" else most
+    max_length = MAX_KEY_BYTES // 9 * 8 - 1 if config.text("tikv.type") == "txn" else MAX_KEY_BYTES
+    return max_length - 4 if config.text("tikv.apiversion") == "V2" else max_length
 
 
 def _check_key_length(config: Config) -> None:
@@ -584,9 +584,9 @@ def _check_key_length(config: Config) -> None:
         "keyprefix": len(config.text("keyprefix").encode()),
         "zeropadding": max(config.integer("zeropadding"), _DIGITS),
     }
-    if sum(parts.values()) > _most_key_bytes(config):
+    if sum(parts.values()) > _max_key_bytes(config):
         longest = max(parts, key=lambda name: parts[name])
-        reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_most_key_bytes(config)}"
+        reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_max_key_bytes(config)}"
         error = config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
         raise error_about(tuple(parts), error)
 
@@ -594,11 +594,11 @@ def _check_key_length(config: Config) -> None:
 def _min_key_length(config: Config) -> int:
     """Check ``minkeylength`` and ``maxkeylength``, and return the length of the shortest keys; 0 if neither is set."""
     name = "minkeylength" if config.integer("minkeylength") else "maxkeylength"
-    least, most = config.integer(name), config.integer("maxkeylength")
-    if least > most:
+    least, max_length = config.integer(name), config.integer("maxkeylength")
+    if least > max_length:
         raise clash(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
-    if len(config.text("table").encode()) + 1 + most > _most_key_bytes(config):
-        raise config.error("maxkeylength", f"with the table's name, keys would exceed {_most_key_bytes(config)} bytes")
+    if len(config.text("table").encode()) + 1 + max_length > _max_key_bytes(config):
+        raise config.error("maxkeylength", f"with the table's name, keys would exceed {_max_key_bytes(config)} bytes")
     last = max(0, config.integer("recordcount") - 1)
     digits = len(str(last)) if config.text("insertorder") == "ordered" else _DIGITS
     needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))
@@ -621,9 +621,9 @@ def _field_lengths(config: Config) -> LengthHistogram | None:
         raise config.error("fieldlengthhistogram", printable(str(error))) from error
 
 
-def _check_row_size(config: Config, longest: int) -> None:
+def _check_row_size(config: Config, max_field_length: int) -> None:
     """Check that rows and batches are within their limits."""
-    row = config.integer("fieldcount") * longest
+    row = config.integer("fieldcount") * max_field_length
     if row > MAX_ROW_BYTES:
         size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"
         histogram = config.text("fieldlengthdistribution") == "histogram"

@@ -102,8 +102,8 @@ _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "
 _SECONDS = {"d": 86400.0, "h": 3600.0, "min": 60.0, "ms": 1e-3, "m": 60.0, "sec": 1.0, "s": 1.0, "us": 1e-6, "µs": 1e-6}
 _DURATION_PART = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS)}) ?")
 _DURATION = re.compile(f"(?:{_DURATION_PART.pattern})+")
-_LONGEST_TIME = 1e8
-_LONGEST_NUMBER = 64  # int() has a limit as well
+_MAX_DURATION_S = 1e8
+_MAX_NUMBER_CHARS = 64  # int() has a limit as well
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,13 +127,13 @@ def parse_value(kind: Kind, text: str, bounds: Bounds = Bounds()) -> Value:
 def parse_duration(text: str) -> float:
     """Parse a time such as ``30s``, ``1m30s``, ``500ms`` or ``30`` into seconds. Raises ``ValueError``."""
     text = text.strip().lower()
-    if _NUMBER.fullmatch(text) and 0 <= float(text) <= _LONGEST_TIME:
+    if _NUMBER.fullmatch(text) and 0 <= float(text) <= _MAX_DURATION_S:
         return float(text)
-    if len(text) > _LONGEST_NUMBER or not _DURATION.fullmatch(text):
+    if len(text) > _MAX_NUMBER_CHARS or not _DURATION.fullmatch(text):
         raise ValueError(f"{_quoted(text)} is not a duration; write for example 30s, 5m or 1h")
     seconds = sum(float(number) * _SECONDS[unit] for number, unit in _DURATION_PART.findall(text))
-    if seconds > _LONGEST_TIME:
-        raise ValueError(f"{_quoted(text)} is too long; the maximum is {shown(_LONGEST_TIME)} s")
+    if seconds > _MAX_DURATION_S:
+        raise ValueError(f"{_quoted(text)} is too long; the maximum is {shown(_MAX_DURATION_S)} s")
     return round(seconds, 9)
 
 
@@ -148,9 +148,9 @@ def shown(value: Value) -> str:
     return str(value)
 
 
-def printable(text: str, longest: int = 200) -> str:
+def printable(text: str, max_length: int = 200) -> str:
     """Prepare user input for a message: one line, without control characters, and of limited length."""
-    short = text if len(text) <= longest else text[: longest - 3] + "…"
+    short = text if len(text) <= max_length else text[: max_length - 3] + "…"
     return "".join(c if c.isprintable() else "\N{REPLACEMENT CHARACTER}" for c in short)
 
 
@@ -161,7 +161,7 @@ def _quoted(text: str) -> str:
 def _integer(text: str, bounds: Bounds) -> int:
     if not text:
         raise ValueError("is empty; write a whole number")
-    if not _INTEGER.fullmatch(text) or len(text) > _LONGEST_NUMBER:
+    if not _INTEGER.fullmatch(text) or len(text) > _MAX_NUMBER_CHARS:
         guess = _meant_integer(text)
         raise ValueError(f"{_quoted(text)} is not a whole number{'' if guess is None else f'; write {guess}'}")
     value = int(text)
@@ -171,7 +171,7 @@ def _integer(text: str, bounds: Bounds) -> int:
 
 def _meant_integer(text: str) -> int | None:
     """Guess the integer that the user meant by ``1e3``, ``1000.0``, ``1,000``, ``1_000`` or ``1k``."""
-    if len(text) > _LONGEST_NUMBER:
+    if len(text) > _MAX_NUMBER_CHARS:
         return None
     if _GROUPED.fullmatch(text):
         return int(re.sub(r"[^0-9]", "", text))
@@ -239,7 +239,7 @@ def _choice(text: str, bounds: Bounds) -> str:
 
 def _time(text: str, bounds: Bounds) -> float:
     seconds = float(text) if _NUMBER.fullmatch(text) else parse_duration(text)
-    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _LONGEST_TIME), " s")
+    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _MAX_DURATION_S), " s")
     return seconds
 
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MANY_BYTES", "large_results", "round_trips", "slow_network"]
 
-_MOST_OF_IT = 0.5
+_MIN_TIME_FRACTION = 0.5
 _MANY_CALLS = 20
 """The number of similar calls per operation from which round trips are reported."""
 _MANY_DIFFERENT_CALLS = 100
@@ -56,7 +56,7 @@ def round_trips(run: PhaseMetrics, calls: Sequence[Call]) -> Blame | None:
         together = [each for each in run.calls if each.operation == call.operation]
         if all_calls < _MANY_CALLS or sum(each.counts.sum_ns for each in together) > _AT_ONCE * call.operation_ns:
             continue
-        if call.per_operation >= _MANY_CALLS and call.share >= _MOST_OF_IT:
+        if call.per_operation >= _MANY_CALLS and call.share >= _MIN_TIME_FRACTION:
             sends, ns = f"sends {call.name} {min(call.per_operation, all_calls):,.0f} times", call.ns
             each_ns = call.mean_ns
         elif all_calls >= _MANY_DIFFERENT_CALLS:
@@ -64,7 +64,7 @@ def round_trips(run: PhaseMetrics, calls: Sequence[Call]) -> Blame | None:
             each_ns = ns / counts.calls
         else:
             continue
-        if ns >= _MOST_OF_IT * call.operation_ns:
+        if ns >= _MIN_TIME_FRACTION * call.operation_ns:
             evidence = f"{call.operation} {sends}, one after the other, and waits {duration(each_ns)} for each"
             return Blame(Finding("round_trips", "Many small calls", evidence, _fewer(call), ns / run.operations), call)
     return None
@@ -91,9 +91,9 @@ def large_results(run: PhaseMetrics, calls: Sequence[Call], record_bytes: int = 
         written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
         has_many_rows = rows >= _MANY_ROWS * call.counts.count
-        if call.share < _MOST_OF_IT or not (has_many_rows or size >= MANY_BYTES * call.counts.count):
+        if call.share < _MIN_TIME_FRACTION or not (has_many_rows or size >= MANY_BYTES * call.counts.count):
             continue
-        if (rows * _ROW_NS + size * _BYTE_NS) / call.operations < _MOST_OF_IT * call.fastest_operation_ns:
+        if (rows * _ROW_NS + size * _BYTE_NS) / call.operations < _MIN_TIME_FRACTION * call.fastest_operation_ns:
             continue
         amount = f"{size / call.operations / 1e6:,.2f} MB"
         if has_many_rows:

@@ -78,12 +78,12 @@ def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: s
         waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(own_ns, busy_ns)
         waited_ns = max(waited_ns, load.waiting * calls_ns)  # all responses arrive during a wait for a core
     # An operation can wait only while the thread is busy. At low rates, the busy time coincides with the operations.
-    most = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))
+    max_fraction = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))
     thread, for_core = "engine" if summary.engine == "native" else "python", min(1.0, load.waiting / busy)
 
     def with_waits(each: Breakdown) -> Breakdown:
         left_ns = each.parts_ns.get(rest, 0)
-        ns = min(left_ns, left_ns * waited_ns / rest_ns, most * (each.service_ns - each.of("scenario")))
+        ns = min(left_ns, left_ns * waited_ns / rest_ns, max_fraction * (each.service_ns - each.of("scenario")))
         return with_parts(each, {thread: ns * (1 - for_core), "core": ns * for_core, rest: left_ns - ns})
 
     return tuple(map(with_waits, breakdowns))

@@ -81,13 +81,19 @@ def _round_trips(calls: Sequence[Call], server: ServerMetrics) -> float:
         return 0.0
     summary, first = server.run.summary, calls[0]
     least = 1.0
-    most = server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
+    max_trips = (
+        server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
+    )
     if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
         commits = sum(call.counts.count for call in calls if call.is_commit)
-        most = min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations  # pipelines
+        max_trips = (
+            min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations
+        )  # pipelines
         if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
-            most = sum(each.count for each in counts.statements.values()) / first.operations
-        least = min(most, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations)  # calls at once
+            max_trips = sum(each.count for each in counts.statements.values()) / first.operations
+        least = min(
+            max_trips, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations
+        )  # calls at once
     if server.round_trip_ns < FAR_NS:
         return least
-    return max(least, min(most, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))
+    return max(least, min(max_trips, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))

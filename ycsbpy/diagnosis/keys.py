@@ -18,9 +18,9 @@ __all__ = ["KeySamples"]
 Sample: TypeAlias = tuple[bytes, int, int]
 """A sampled request: its key, Region ID and store ID."""
 
-_RANGES, _MOST_COLUMNS, _MOST_SAMPLES = 24, 96, 512
+_RANGES, _MAX_COLUMNS, _MAX_SAMPLES = 24, 96, 512
 _HOTTEST = 10
-_LONGEST_KEY = 64
+_MAX_KEY_BYTES = 64
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class _Column:
     def until(self, later: _Column) -> _Column:
         """Merge this heat map column with the next. Each contributes samples in proportion to its requests."""
         both, requests = [one for one in (self, later) if one.samples and one.requests], self.requests + later.requests
-        density = min([_MOST_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
+        density = min([_MAX_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
         samples = []
         for one in both:
             kept = round(one.requests * density)
@@ -51,8 +51,8 @@ class KeySamples:
         """Add the samples of one time window. Merges at most two columns, because this runs on the event loop."""
         columns = self._columns
         columns.append(_Column(end_s, 1, max(requests, len(samples)), samples))
-        if len(columns) > _MOST_COLUMNS:
-            at = min(range(_MOST_COLUMNS), key=lambda at: columns[at].windows + columns[at + 1].windows)
+        if len(columns) > _MAX_COLUMNS:
+            at = min(range(_MAX_COLUMNS), key=lambda at: columns[at].windows + columns[at + 1].windows)
             columns[at : at + 2] = [columns[at].until(columns[at + 1])]
 
     def key_map(self) -> KeyMap | None:
@@ -104,5 +104,7 @@ def _placed(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple
 
 
 def _text(key: bytes) -> str:
-    text = key[:_LONGEST_KEY].decode(errors="backslashreplace")
-    return "".join(sign if sign.isprintable() else ascii(sign)[1:-1] for sign in text) + "…" * (len(key) > _LONGEST_KEY)
+    text = key[:_MAX_KEY_BYTES].decode(errors="backslashreplace")
+    return "".join(sign if sign.isprintable() else ascii(sign)[1:-1] for sign in text) + "…" * (
+        len(key) > _MAX_KEY_BYTES
+    )

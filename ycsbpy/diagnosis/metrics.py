@@ -110,7 +110,7 @@ def _any_of(names: Iterable[str]) -> str:
 
 _LINE = re.compile(rf"\n({_any_of(_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
-_LONGEST_LINE = 1 << 16
+_MAX_LINE_BYTES = 1 << 16
 
 
 def parse(chunks: Iterable[bytes]) -> dict[str, float]:
@@ -120,7 +120,7 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
         text = rest + chunk
         end = max(0, text.rfind(b"\n"))
         lines += _LINE.findall(text, 0, end)
-        rest = text[end : end + _LONGEST_LINE]
+        rest = text[end : end + _MAX_LINE_BYTES]
     metrics: dict[str, float] = defaultdict(float)
     for metric, labels, number in (*lines, *_LINE.findall(rest)):
         try:
@@ -199,12 +199,12 @@ class Growth:
     SHORTEST_S = 0.5
     """The minimum interval between scrapes. Each thread's CPU time has a resolution of only 10 ms."""
 
-    def __init__(self, most_points: int = 240) -> None:
+    def __init__(self, max_points: int = 240) -> None:
         self._last: Mapping[str, float] = {}
         self._grown: dict[str, float] = defaultdict(float)
         self._rocksdb = _RocksdbGrowth()
         self._seconds = 0.0
-        self._totals: Thinned[_Total] = Thinned(most_points)
+        self._totals: Thinned[_Total] = Thinned(max_points)
 
     def add(self, at_s: float, scraped: Mapping[str, float], doubt_s: float = 0.0) -> None:
         """Add a scrape, taken within ``doubt_s`` of ``at_s``. The time around a restart does not count."""

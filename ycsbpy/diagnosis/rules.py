@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import Host, PhaseMetrics, Time
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["FULL", "RULES", "client_cpu", "few_clients", "most_important", "named", "overloaded", "store_causes"]
+__all__ = ["FULL", "RULES", "client_cpu", "few_clients", "named", "overloaded", "store_causes", "top_causes"]
 
 FULL = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
@@ -71,10 +71,10 @@ def store_causes(run: PhaseMetrics) -> list[Blame]:
     if dearest.of("network") >= NOTABLE * dearest.service_ns:
         blames.append(slow_network(run, dearest, run.round_trip_ns))
     findings = [rule(run) for rule in RULES]
-    return most_important([*filter(None, blames), *map(Blame, filter(None, findings))], run)
+    return top_causes([*filter(None, blames), *map(Blame, filter(None, findings))], run)
 
 
-def most_important(found: Sequence[Blame], run: PhaseMetrics) -> list[Blame]:
+def top_causes(found: Sequence[Blame], run: PhaseMetrics) -> list[Blame]:
     """Return up to three causes that are not mere symptoms, sorted by the time that they explain."""
     causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
     if has_outage(run.summary):

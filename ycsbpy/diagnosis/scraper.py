@@ -41,7 +41,7 @@ LAST_WAIT_S = 0.5
 _STAGGER_S = 0.15
 """The offset between the scrapes of different stores, which spreads their cost in client network and CPU."""
 _NEW_STORES_S = 10.0
-_MOST_BYTES = 64 << 20
+_MAX_RESPONSE_BYTES = 64 << 20
 _ALL_POINTS = 2000
 
 
@@ -112,7 +112,7 @@ def _single_source(address: str, tls: TlsFiles | None, seconds: float) -> _Sourc
 class _Source:
     """Reads the settings and metrics of one store from its HTTP status port."""
 
-    def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, most_points: int) -> None:
+    def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, max_points: int) -> None:
         self.store = store
         self.size = 0
         self.round_trip_s = 0.0
@@ -122,7 +122,7 @@ class _Source:
         self._address = address
         self._context = context
         self._config: dict[str, str] = {}
-        self._growth = Growth(most_points)
+        self._growth = Growth(max_points)
         self._lock = threading.Lock()
         self._problem = f"{address}: no response in time"
 
@@ -170,7 +170,7 @@ class _Source:
                     raise ValueError(f"status {answer.status}")
                 while chunk := answer.read(1 << 16):
                     self.size += len(chunk)
-                    if self.size > _MOST_BYTES:
+                    if self.size > _MAX_RESPONSE_BYTES:
                         raise ValueError("the response is too long")
                     yield chunk
                 if answer.length:

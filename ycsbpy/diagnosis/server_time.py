@@ -71,7 +71,7 @@ def _add_statements(spent: Spent, server: ServerMetrics) -> None:
         times_s = {activity: counters.of(f"{activity}_s:{words}") for activity in PART_OF}
         calls = calls_with_words(server.run.calls, words)
         left = {call: max(0.0, call.ns - sum(spent[call].values())) for call in calls}
-        own_share = min(1.0, sum(_most_executions(server, call, words) for call in calls) / executions[words])
+        own_share = min(1.0, sum(_max_executions(server, call, words) for call in calls) / executions[words])
         all_ns = min(sum(times_s.values()) * NS_PER_SECOND * own_share, sum(left.values()))
         for call, call_ns in _shared(all_ns, left).items():
             for activity, ns in _shared(call_ns, times_s).items():
@@ -90,7 +90,7 @@ def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
     return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
 
 
-def _most_executions(server: ServerMetrics, call: Call, words: str) -> float:
+def _max_executions(server: ServerMetrics, call: Call, words: str) -> float:
     """Return how often a call can at most have sent a statement. Any excess comes from other programs or shards."""
     if len(call.texts) > 1:
         statements = server.run.summary.calls[call.operation].statements

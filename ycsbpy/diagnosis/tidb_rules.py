@@ -47,7 +47,7 @@ On a busy machine, each hop between processes also waits for a core.
 _LOCKING = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _FEW_KEYS = 30
 _MANY_VERSIONS = 3000
-_MOST_WRITES = 0.8
+_HOTSPOT_FRACTION = 0.8
 _SLOWER_THAN_SERVERS = 10
 """The factor by which TiDB's slow-statement threshold exceeds the usual one, because its statements use the network."""
 
@@ -115,7 +115,7 @@ def in_cluster(server: ServerMetrics, operation: Breakdown) -> Blame | None:
         found += [_slow_syncs(server), _slow_store(server), _hot_store(server), *(rule(run) for rule in of_tikv)]
     if not any(found) and not any(store.seconds for store in run.stores):
         found.append(_slow_commits(server, operation))
-    causes = rules.most_important([Blame(one) for one in found if one], run)
+    causes = rules.top_causes([Blame(one) for one in found if one], run)
     return causes[0] if causes else slow_timestamps(server, operation) or _slow_statement(server, operation)
 
 
@@ -225,8 +225,8 @@ def _hot_store(server: ServerMetrics) -> Finding | None:
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
     time = run.time_in(*BEHIND)
-    only_inserts = counters.of("inserts") >= max(FEWEST, _MOST_WRITES * counters.of("requests") * server.own_share)
-    if not (only_inserts and len(writes) > 1 and share >= _MOST_WRITES and run.in_flight >= 2):
+    only_inserts = counters.of("inserts") >= max(FEWEST, _HOTSPOT_FRACTION * counters.of("requests") * server.own_share)
+    if not (only_inserts and len(writes) > 1 and share >= _HOTSPOT_FRACTION and run.in_flight >= 2):
         store, _ = rules.overloaded(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:
             return None
@@ -236,6 +236,6 @@ def _hot_store(server: ServerMetrics) -> Finding | None:
     leaders = counters.regions[-1].leaders if counters.regions else {}
     if leaders:
         evidence += f", and leads {leaders.get(store, 0):,} of the tables' {counted(sum(leaders.values()), 'Region')}"
-    if leaders.get(store, 0) >= _MOST_WRITES * sum(leaders.values()):
+    if leaders.get(store, 0) >= _HOTSPOT_FRACTION * sum(leaders.values()):
         advice = "Split and scatter the table (load --pre-split, SPLIT TABLE), and avoid ascending keys"
     return Finding("hot_region", "Hot Region", evidence, advice, time.ns * share * (1 - 1 / len(writes)), (store,))

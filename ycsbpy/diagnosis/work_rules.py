@@ -41,7 +41,7 @@ _MANY_ROWS = 3000
 """The minimum rows per call for reporting a scan. Fewer cost about as much as the call, and are rightly scanned."""
 _WASTEFUL = 10
 """The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
-_LEAST_ROW_NS, _MOST_ROW_NS = 15, 20_000
+_LEAST_ROW_NS, _MAX_ROW_NS = 15, 20_000
 _MIN_INNODB_ROW_NS, _MIN_LOCKED_ROW_NS = 40, 100
 _SLOW_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
@@ -147,7 +147,7 @@ def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
     fastest_ns = call.fastest_operation_ns * call.share / call.per_operation - server.round_trip_ns
     worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
-    if worked_ns < rows / count * _LEAST_ROW_NS or fastest_ns > rows / count * _MOST_ROW_NS:
+    if worked_ns < rows / count * _LEAST_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
         return False
     if "innodb_buffer_pool_size" in server.setup.settings and not _is_own_scan(server, call, rows / count, fastest_ns):
         return False

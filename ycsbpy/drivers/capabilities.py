@@ -68,10 +68,10 @@ class Intent:
     writes: bool
     drops: bool
     """Whether the table is dropped after the checks (``dropdata``)."""
-    largest_record: int
+    max_record_bytes: int
     """The maximum total size of a record's values in bytes; 0 if unknown."""
     warn: Callable[[str], None]
-    longest_key: int = 0
+    max_key_bytes: int = 0
     """The maximum key length in bytes; 0 if unknown."""
     is_scenario: bool = False
     """Whether the workload is a scenario, which makes its own calls instead of storing YCSB records."""

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["OwnWrites"]
 
-_MOST_SPARE = 64
+_MAX_EXTRA_SCAN_PAIRS = 64
 """The maximum number of extra pairs that a scan's first request fetches to make up for keys deleted in the
 transaction."""
 
@@ -114,10 +114,10 @@ class OwnWrites:
             return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()
         found: Pairs = []
-        rest, most_spare = _Range(start, end or None, reverse), _MOST_SPARE
+        rest, max_extra = _Range(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
         while len(found) < count:
             asked, wanted = self._hidden.skip_beginning(rest), count - len(found)
-            limit = wanted + len(list(islice(asked.keys_of(deleted), most_spare)))
+            limit = wanted + len(list(islice(asked.keys_of(deleted), max_extra)))
             page: Pairs = []
             if not asked.is_empty:
                 page = await stored(asked.start, asked.end or b"", limit, reverse=reverse, keys_only=keys_only)
@@ -132,7 +132,7 @@ class OwnWrites:
             found += islice(merge(own, others, reverse=reverse), min(wanted, len(page) + len(self.values)))
             if is_last:
                 break
-            most_spare *= 2
+            max_extra *= 2
         return found
 
     def end_for(self, start: bytes, end: bytes, count: int) -> bytes:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CANNOT_WRITE",
-    "MOST_RESULT_BYTES",
+    "MAX_RESULT_BYTES",
     "NO_KEYS_BESIDE_TABLES",
     "UNMEASURED_S",
     "Example",
@@ -43,10 +43,10 @@ Example = tuple[str, tuple[object, ...]]
 
 CANNOT_WRITE = "a check cannot write, and neither can a function of before_run without writes=True"
 NO_KEYS_BESIDE_TABLES = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
-MOST_RESULT_BYTES = 256 << 20
+MAX_RESULT_BYTES = 256 << 20
 """The maximum size of the response to one call."""
 
-_MOST_GROUPS, _MOST_STATEMENTS = 200, 25_000
+_MAX_STATEMENT_GROUPS, _MAX_STATEMENTS = 200, 25_000
 
 
 class StatementError(AccessError):
@@ -84,7 +84,7 @@ class StatementTally(dict[str, Statement]):
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(group_key(name))
-            if len(self._groups) > _MOST_GROUPS or len(self) >= _MOST_STATEMENTS:
+            if len(self._groups) > _MAX_STATEMENT_GROUPS or len(self) >= _MAX_STATEMENTS:
                 name = OTHER_STATEMENTS
         counts = self.setdefault(name, Statement())
         if counts.count < PLACED_CALLS:

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
 __all__ = ["other_settings"]
 
-_MOST_VALUES = 3
-_LONGEST_VALUE = 40
+_MAX_VALUES_SHOWN = 3
+_MAX_VALUE_CHARS = 40
 
 
 def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
@@ -65,8 +65,8 @@ def _other_properties(document: Document, checksum: str, case: Case, plan: Plan)
             if plan.checksum(earlier) == checksum:
                 certain = [name]
     if certain:
-        texts = [_change(name, before.get(name, ""), now.get(name, "")) for name in certain[:_MOST_VALUES]]
-        if rest := certain[_MOST_VALUES:]:
+        texts = [_change(name, before.get(name, ""), now.get(name, "")) for name in certain[:_MAX_VALUES_SHOWN]]
+        if rest := certain[_MAX_VALUES_SHOWN:]:
             texts.append(f"also {printable(', '.join(rest))}")
         return "; ".join(texts)
     if case.hidden:  # reports do not record secrets or these flags
@@ -86,5 +86,5 @@ def _may_be_filled_in(name: str, document: Document, case: Case) -> bool:
 
 
 def _change(name: str, before: str, now: str) -> str:
-    before, now = (printable(text, _LONGEST_VALUE) or "unset" for text in (before, now))
+    before, now = (printable(text, _MAX_VALUE_CHARS) or "unset" for text in (before, now))
     return f"{printable(name)} was {before} and is {now} now"

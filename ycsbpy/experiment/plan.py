@@ -70,7 +70,7 @@ _ALIASES = {
     "cluster": "tikv.pd",
     "duration": "maxexecutiontime",
 }
-_MOST_VARIANTS, _MOST_RUNS = 1000, 10_000
+_MAX_VARIANTS, _MAX_RUNS = 1000, 10_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -356,8 +356,8 @@ def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> d
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
-    if count > _MOST_VARIANTS or count * options.repeat > _MOST_RUNS:
-        limits = f"{_MOST_VARIANTS:,} variants and {_MOST_RUNS:,} runs"
+    if count > _MAX_VARIANTS or count * options.repeat > _MAX_RUNS:
+        limits = f"{_MAX_VARIANTS:,} variants and {_MAX_RUNS:,} runs"
         raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
     return variables
 

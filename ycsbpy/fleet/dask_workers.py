@@ -32,7 +32,7 @@ _CONNECT_S = 10
 _WATCH_S = 0.25
 _TRIPS = 20
 _GOOD_TRIP_NS = 5_000_000
-_LONGEST_NS = NS_PER_SECOND // 2
+_MAX_CLOCK_SYNC_NS = NS_PER_SECOND // 2
 """The time limit for extra clock probes, which are sent if none of the first ``_TRIPS`` round trips was fast.
 
 The fastest round trip gives the clock offset, with an error of at most half its duration.
@@ -103,7 +103,7 @@ async def _offset_ns(client: Any, address: str, clock: Callable[[], int] = time.
     """Measure how far a worker's monotonic clock is ahead of the local one."""
     trips: list[tuple[int, int]] = []
     began = clock()
-    while len(trips) < _TRIPS or (min(trips)[0] > _GOOD_TRIP_NS and clock() - began < _LONGEST_NS):
+    while len(trips) < _TRIPS or (min(trips)[0] > _GOOD_TRIP_NS and clock() - began < _MAX_CLOCK_SYNC_NS):
         sent = clock()
         theirs = await _ask(client, address, time.monotonic_ns)
         trip = clock() - sent

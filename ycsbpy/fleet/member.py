@@ -144,7 +144,7 @@ class WorkerState:
         )
         lost_ns = round((self.lost_s - started_s) * NS_PER_SECOND)
         if not metrics.are_complete and lost_ns > 0:
-            counts = replace(counts, begun=max(counts.begun, _most_begun(plan, counts, lost_ns)))
+            counts = replace(counts, begun=max(counts.begun, _max_started_operations(plan, counts, lost_ns)))
         reported, counts = counts.accounting, counts.cut_off(planned=plan.operations, due=_due(plan, others_ns))
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
@@ -167,15 +167,15 @@ def _due(plan: PhasePlan, until_ns: int) -> int:
     return 0 if times is None else plan.shard.share(times.due_before(until_ns))
 
 
-def _most_begun(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
+def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
     """Return an upper bound on the operations that a worker started before it was lost.
 
     With a target rate, the bound is all operations that were due. Otherwise it assumes that every client continued at
     the lowest reported latency.
     """
     if plan.own_target is not None:
-        most = _due(plan, lost_ns)
-        return most if plan.operations is None else min(most, plan.operations)
+        due = _due(plan, lost_ns)
+        return due if plan.operations is None else min(due, plan.operations)
     fastest_ns = min((part.service.min_ns for part in reported.series.values()), default=1)
     turns = 1 + (lost_ns - reported.elapsed_ns) // max(1, fastest_ns)
     return min(reported.begun + plan.clients * turns, plan.operations or 0)

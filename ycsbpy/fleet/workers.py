@@ -145,10 +145,12 @@ class _Workers:
         limits = {"operation": phase_plans(job, load_first=False)[-1].operations or count}
         if job.config.was_set("threadcount"):
             limits["client"] = job.settings.threadcount
-        what, most = min(limits.items(), key=lambda limit: limit[1])
-        if most < count:
-            running.warn(f"--workers {self.where}: uses {most} of {count}, because of only {counted(most, what)}")
-        return min(most, count)
+        what, max_workers = min(limits.items(), key=lambda limit: limit[1])
+        if max_workers < count:
+            running.warn(
+                f"--workers {self.where}: uses {max_workers} of {count}, because of only {counted(max_workers, what)}"
+            )
+        return min(max_workers, count)
 
 
 def _automatic_count(running: RunningJob, database: Database) -> int:

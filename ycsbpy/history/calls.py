@@ -88,7 +88,7 @@ def read_history(path: Path) -> tuple[list[Call], bool]:
 
 def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], bool]:
     calls: list[Call] = []
-    most = memory_limit() // _BYTES_PER_CALL
+    max_calls = memory_limit() // _BYTES_PER_CALL
     for number, line in lines:
         members = None
         try:
@@ -105,8 +105,8 @@ def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], 
             raise UsageError(f"{name}:{number}: not a call of a history: {error}") from None
         if call is not None:
             calls.append(call)
-        if len(calls) > most:
-            raise UsageError(f"{name}: too many calls; the limit with the memory here is {most:,}")
+        if len(calls) > max_calls:
+            raise UsageError(f"{name}: too many calls; the limit with the memory here is {max_calls:,}")
     written = {(call.key, call.value) for call in calls if call.writes}
     return [call for call in calls if (call.key, call.value) in written], False
 

@@ -39,7 +39,7 @@ class JobLoop(uvloop.Loop):
         super().__init__()
         self._secured: dict[Any, Any] = {}
         """Maps each plain transport to the TLS transport that wraps it."""
-        self._most_secured = 0
+        self._prune_threshold = 0
         """When ``_secured`` grows beyond this size, its closed transports are removed."""
         self._of_pymongo: WeakSet[Any] = WeakSet()
         """The asyncio protocol objects of PyMongo's connections."""
@@ -57,9 +57,9 @@ class JobLoop(uvloop.Loop):
         secured = await super().start_tls(transport, *arguments, **options)
         if secured is not None:
             self._secured[transport] = secured
-        if len(self._secured) > self._most_secured:
+        if len(self._secured) > self._prune_threshold:
             self._secured = {plain: tls for plain, tls in self._secured.items() if not plain.is_closing()}
-            self._most_secured = 2 * len(self._secured)
+            self._prune_threshold = 2 * len(self._secured)
         return secured
 
     def close(self) -> None:

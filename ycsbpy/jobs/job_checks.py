@@ -101,9 +101,9 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
         loads=loads,
         writes=loads or job.writes,
         drops=job.drops,
-        largest_record=settings.largest_record if settings else 0,
+        max_record_bytes=settings.largest_record if settings else 0,
         warn=warn,
-        longest_key=_longest_key(settings) if settings else 0,
+        max_key_bytes=_max_key_length(settings) if settings else 0,
         resumes=set_by_resume(job.config, "insertstart"),
         verifies=job.existing_data,
         database=job.database,
@@ -143,7 +143,7 @@ def _check_limits(job: Job, limits: DataLimits) -> None:
         raise NotSupportedError(f"{database} cannot read records in key order, and this workload has scans")
     if (settings := settings_of(workload)) is None:
         return
-    if limits.key_bytes is not None and (longest := _longest_key(settings)) > limits.key_bytes:
+    if limits.key_bytes is not None and (longest := _max_key_length(settings)) > limits.key_bytes:
         raise NotSupportedError(
             f"keys have up to {longest:,} bytes, and {database} holds {limits.key_bytes:,}; "
             "shorten keyprefix, zeropadding or maxkeylength"
@@ -155,7 +155,7 @@ def _check_limits(job: Job, limits: DataLimits) -> None:
         )
 
 
-def _longest_key(settings: WorkloadSettings) -> int:
+def _max_key_length(settings: WorkloadSettings) -> int:
     digits = _HASH_DIGITS
     if settings.insertorder == "ordered":
         digits = len(str(settings.recordcount + settings.operationcount))

@@ -28,7 +28,7 @@ __all__ = ["Prober"]
 _ANSWER_S = 3.0
 _PAUSE_NS = 5 * NS_PER_SECOND
 """The minimum time between two probes during one stall."""
-_MOST_PROBES = 20
+_MAX_PROBES = 20
 
 
 class Prober(NullObserver):
@@ -50,7 +50,7 @@ class Prober(NullObserver):
     def progress(self, progress: Progress) -> None:
         if progress.window is None or progress.begun <= progress.ended or has_answers(progress.window):
             self._next_ns = 0
-        elif progress.elapsed_ns >= self._next_ns and len(self._tasks) < _MOST_PROBES:
+        elif progress.elapsed_ns >= self._next_ns and len(self._tasks) < _MAX_PROBES:
             self._next_ns = progress.elapsed_ns + _PAUSE_NS
             self._tasks.append(asyncio.create_task(self._probe(), context=self._context.copy()))
 

@@ -21,7 +21,7 @@ __all__ = ["InvalidFieldError", "checked", "declare", "made_of", "plain", "plain
 
 Made = TypeVar("Made")
 
-_LARGEST = 1e24
+_MAX_NUMBER = 1e24
 """The limit for numbers in a report. It exceeds the sum of all latencies of any run, in nanoseconds."""
 _WORDS = {
     bool: "true or false",
@@ -137,7 +137,7 @@ def _generic(kind: Any, value: Any) -> Any:
 def _number(kind: type, value: Any) -> Any:
     if type(value) not in (int, float):
         _expect(value, kind)
-    if not abs(value) < _LARGEST:
+    if not abs(value) < _MAX_NUMBER:
         raise InvalidFieldError("is infinite or too large")
     if kind is int and value != int(value):  # jq writes large whole numbers as 1.7e+18
         _expect(value, kind)

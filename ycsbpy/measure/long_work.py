@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 __all__ = ["run_concurrently", "telling_time"]
 
-_LONGEST_PAUSE_S = 60.0
+_MAX_REPORT_INTERVAL_S = 60.0
 _PROGRESS_INTERVAL_S = 5.0
 _MAX_CONCURRENT_CALLS = 16
 """Each index build takes sort memory in the server, and TiDB builds at most ten indexes at a time."""
@@ -27,7 +27,7 @@ def telling_time(say: Callable[[str], None], beginning: str, first_pause_s: floa
     def tell(last_pause_s: float) -> None:
         nonlocal timer
         say(f"{beginning} {time.monotonic() - began_s:.0f} s so far …")
-        pause_s = min(2 * last_pause_s, _LONGEST_PAUSE_S)
+        pause_s = min(2 * last_pause_s, _MAX_REPORT_INTERVAL_S)
         timer = loop.call_later(pause_s, tell, pause_s)
 
     timer = loop.call_later(first_pause_s, tell, first_pause_s)

@@ -38,8 +38,8 @@ __all__ = [
 RARE_SHARE = 0.1
 """A run continues despite script errors if the failing operations are less than this fraction of all operations."""
 _BEFORE_STATEMENT = "; the statement: "
-_LONGEST_LINE = 300
-_MOST_NAMED = 3
+_MAX_LINE_CHARS = 300
+_MAX_STATEMENTS_SHOWN = 3
 _DUPLICATE_NUMBER = re.compile(r"Duplicate entry '\d+' for key")
 
 
@@ -104,9 +104,11 @@ def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCo
     """
     script_errors = [error for error in errors if error.is_mistake]
     statements = list(dict.fromkeys(text for error in script_errors for text in _failed_statements(calls, error)))
-    text = "".join(f"; failed statement: {printable(each, _LONGEST_LINE)}" for each in statements[:_MOST_NAMED])
-    if len(statements) > _MOST_NAMED:
-        text += f"; and {len(statements) - _MOST_NAMED:,} more"
+    text = "".join(
+        f"; failed statement: {printable(each, _MAX_LINE_CHARS)}" for each in statements[:_MAX_STATEMENTS_SHOWN]
+    )
+    if len(statements) > _MAX_STATEMENTS_SHOWN:
+        text += f"; and {len(statements) - _MAX_STATEMENTS_SHOWN:,} more"
     return text + _advice(script_errors, is_load=is_load)
 
 
@@ -139,4 +141,4 @@ def _with_source(text: str, files: Sequence[str]) -> str:
         paths = (path for path in files if Path(path).name == file)
         source = linecache.getline(next(paths, ""), int(line)).strip()
     shown = source if statement in source else statement
-    return f"{message}\n    {printable(shown, _LONGEST_LINE)}" if shown else message
+    return f"{message}\n    {printable(shown, _MAX_LINE_CHARS)}" if shown else message

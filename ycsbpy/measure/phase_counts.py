@@ -50,9 +50,9 @@ def _within(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallC
 
     This corrects the counts for a part of a phase, whose call maxima still cover the whole phase.
     """
-    longest_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
+    max_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
     statements, key_calls = (
-        {text: replace(each, max_ns=min(each.max_ns, longest_ns)) for text, each in timed.items() if each.count}
+        {text: replace(each, max_ns=min(each.max_ns, max_ns)) for text, each in timed.items() if each.count}
         for timed in (calls.statements, calls.key_calls)
     )
     return replace(calls, statements=statements, key_calls=key_calls)

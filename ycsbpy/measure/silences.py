@@ -161,8 +161,8 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
     own_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
     found = [
         stall
-        for stall, waited_ns, longest_ns in _gaps(summary.windows)
-        if stall.ns >= shortest_ns and waited_ns >= stall.ns / 2 and longest_ns >= least_wait_ns
+        for stall, waited_ns, max_wait_ns in _gaps(summary.windows)
+        if stall.ns >= shortest_ns and waited_ns >= stall.ns / 2 and max_wait_ns >= least_wait_ns
     ]
     if own_ns >= sum(stall.ns for stall in found) / 2:  # the scenario itself has slept
         return []
@@ -182,7 +182,7 @@ def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
     The service times include the window right after the gap. They distinguish a stall from idle time between
     operations, and from immediate errors.
     """
-    start_ns, end_ns, waited_ns, longest_ns = None, 0, 0, 0
+    start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = index_of(windows)
     for number, has_answers in enumerate(index.has_answers):
         is_stalled = not has_answers and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
@@ -190,13 +190,13 @@ def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
             continue
         window = windows[number]
         if start_ns is None:
-            start_ns, waited_ns, longest_ns = window.start_ns, 0, 0
+            start_ns, waited_ns, max_wait_ns = window.start_ns, 0, 0
         waited_ns += sum(part.service.sum_ns for part in window.series.values())
-        longest_ns = max([longest_ns, *(part.service.max_ns for part in window.series.values())])
+        max_wait_ns = max([max_wait_ns, *(part.service.max_ns for part in window.series.values())])
         if is_stalled:
             end_ns = window.end_ns
         else:
-            yield _Stall(start_ns, end_ns, has_ended=True), waited_ns, longest_ns
+            yield _Stall(start_ns, end_ns, has_ended=True), waited_ns, max_wait_ns
             start_ns = None
     if start_ns is not None:
-        yield _Stall(start_ns, end_ns, has_ended=False), waited_ns, longest_ns
+        yield _Stall(start_ns, end_ns, has_ended=False), waited_ns, max_wait_ns

@@ -10,7 +10,7 @@ __all__ = ["CUT", "name_in_0_6", "name_of", "words_of"]
 CUT = "…"
 """The suffix of a statement name that was truncated."""
 
-_LONGEST_NAME = 4000
+_MAX_NAME_CHARS = 4000
 _TOKEN = re.compile(
     r"""`\d[^`]*` | `(?P<name>[^`]*)`?
     | /\*T?!(?:\[[^]]*\]|\d+)?                                         # what follows is code, not a comment
@@ -29,7 +29,7 @@ def name_of(statement: str) -> str:
     """Return a statement's name in results: its text on one line. ``↵`` marks the end of a line with a comment."""
     lines = (f"{line} ↵" if "--" in line or "#" in line else line for line in statement.split("\n"))
     name = " ".join(" ".join(lines).split()).removesuffix(" ↵")
-    return name if len(name) <= _LONGEST_NAME else name[:_LONGEST_NAME] + CUT
+    return name if len(name) <= _MAX_NAME_CHARS else name[:_MAX_NAME_CHARS] + CUT
 
 
 def name_in_0_6(name: str) -> str:

@@ -64,7 +64,7 @@ __all__ = [
 ]
 
 PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
-_LONGEST_EXAMPLE = 160
+_MAX_EXAMPLE_CHARS = 160
 _WHOLE = OpKind.READ_MODIFY_WRITE.name
 INTENDED = "Intended-"
 """Prefix for series of response times in lists that also have service times, as in Java YCSB."""
@@ -140,8 +140,8 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
 def error_text(error: ErrorCount) -> str:
     """Format an error count: ``7 x look failed: undefined_column (shop.py:5: column "nme" does not exist)``."""
     example = " ".join(error.example.split())
-    if len(example) > _LONGEST_EXAMPLE:
-        example = f"{example[:_LONGEST_EXAMPLE]}…"
+    if len(example) > _MAX_EXAMPLE_CHARS:
+        example = f"{example[:_MAX_EXAMPLE_CHARS]}…"
     ending = "with an unknown outcome" if error.outcome == Outcome.UNKNOWN.name else "failed"
     text = f"{error.count:,} x {error.kind} {ending}: {error.error}"
     return f"{text} ({example})" if example else text

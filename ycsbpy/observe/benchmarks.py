@@ -24,7 +24,7 @@ __all__ = ["Benchmarks"]
 MAX_SECONDS = 3600
 QUIET_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""
-LONGEST_NAME = 40
+MAX_NAME_LENGTH = 40
 METRIC_NAMES = ("at", "rate", "p50_us", "p99_us")
 _Second = tuple[float, float, float | None, float | None]
 
@@ -58,7 +58,7 @@ class Benchmarks:
         values = [report.get(name) for name in METRIC_NAMES]
         if not all(isinstance(value, int | float) and math.isfinite(value) and value >= 0 for value in values):
             raise UsageError(f"a report of a benchmark needs {', '.join(METRIC_NAMES)} as numbers")
-        name, benchmark = str(report.get("name", ""))[:LONGEST_NAME], str(report.get("id", ""))
+        name, benchmark = str(report.get("name", ""))[:MAX_NAME_LENGTH], str(report.get("id", ""))
         at, rate, p50, p99 = (float(value) for value in values if value is not None)
         with self._lock:
             self._line(name, benchmark, at).seconds.add((benchmark, (at, rate, p50 or None, p99 or None)))

@@ -13,9 +13,9 @@ class Thinned(list[_Value]):
     """A list that drops every second value when it gets too long. From then on, it also keeps only every second new
     value. The first and the newest value always stay."""
 
-    def __init__(self, most: int) -> None:
+    def __init__(self, max_length: int) -> None:
         super().__init__()
-        self._most = most
+        self._max_length = max_length
         self._added = 0
         self._step = 1
         """The sampling stride: only every n-th value is kept."""
@@ -26,6 +26,6 @@ class Thinned(list[_Value]):
             self.pop()
         self.append(value)
         self._added += 1
-        if len(self) > self._most:
+        if len(self) > self._max_length:
             del self[1:-1:2]
             self._step *= 2

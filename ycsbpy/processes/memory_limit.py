@@ -47,8 +47,8 @@ def room_left() -> int:
         mapped, resident, data = sizes[0], sizes[1], sizes[5]
         rooms = [limit - resident, *_available()]
         for kind, used in ((resource.RLIMIT_AS, mapped), (resource.RLIMIT_DATA, data)):
-            if (most := resource.getrlimit(kind)[0]) > 0:
-                rooms.append(most - used)
+            if (rlimit := resource.getrlimit(kind)[0]) > 0:
+                rooms.append(rlimit - used)
     return min(rooms) - min(_RESERVE, limit // 8)
 
 

@@ -36,7 +36,7 @@ _SMALL_REGRESSION = 0.05
 """A typical regression between two releases of a database."""
 _MAX_ADVISED_RUNS = 30
 _MAX_HIT_DIFFERENCE = 0.02
-_MOST_NAMES = 4
+_MAX_NAMES_SHOWN = 4
 _PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
 
@@ -153,7 +153,7 @@ def detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -
 def some_of(names: Iterable[str]) -> str:
     """Format the first few names: ``a, b, c, d and 2 more``."""
     distinct = list(dict.fromkeys(names))
-    text = ", ".join(distinct[:_MOST_NAMES])
-    if len(distinct) > _MOST_NAMES:
-        text += f" and {len(distinct) - _MOST_NAMES} more"
+    text = ", ".join(distinct[:_MAX_NAMES_SHOWN])
+    if len(distinct) > _MAX_NAMES_SHOWN:
+        text += f" and {len(distinct) - _MAX_NAMES_SHOWN} more"
     return text

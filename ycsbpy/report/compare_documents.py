@@ -41,8 +41,8 @@ RANKS = (50.0, 99.0, 99.9)
 _LATENCY_LEVEL = 0.02
 """The significance level shared by all latencies that no ``--fail-on`` condition covers."""
 _RECOMMENDED_S = 120
-_MOST_RUNS = 30
-_MOST_DIFFERENCES = 12
+_MAX_ADVISED_RUNS = 30
+_MAX_DIFFERENCES_SHOWN = 12
 
 
 @dataclass(frozen=True, slots=True)
@@ -363,10 +363,10 @@ def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
 def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:
     ours, theirs = old.run.diagnosis, new.run.diagnosis
     found = differences(ours.stores, theirs.stores) if ours and theirs else []
-    for name, before, after in found[:_MOST_DIFFERENCES]:
+    for name, before, after in found[:_MAX_DIFFERENCES_SHOWN]:
         yield f"the clusters differ in {name}: {before} → {after}"
-    if len(found) > _MOST_DIFFERENCES:
-        yield f"the clusters also differ in {', '.join(name for name, _, _ in found[_MOST_DIFFERENCES:])}"
+    if len(found) > _MAX_DIFFERENCES_SHOWN:
+        yield f"the clusters also differ in {', '.join(name for name, _, _ in found[_MAX_DIFFERENCES_SHOWN:])}"
 
 
 def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
@@ -400,7 +400,7 @@ def _advice_for_inconclusive(
         yield f"{goal}, the runs need more operations"
     elif math.isinf(row.change.high) or row.change.low <= -1:
         yield f"{goal}, the searches must reach the cluster's limit"
-    elif runs <= _MOST_RUNS:
+    elif runs <= _MAX_ADVISED_RUNS:
         needed = max(math.ceil(runs), min(len(old), len(new)) + 1)
         yield f"{goal}, take about {needed} runs of each build, in turns (--old A B C --new D E F)"
     else:

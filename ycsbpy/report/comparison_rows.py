@@ -111,10 +111,10 @@ class Check(NamedTuple):
     def result(self) -> Literal["passed", "failed", "inconclusive"]:
         """The outcome of the check. It is inconclusive if the change's interval spans the allowed limit."""
         change = self.row.change
-        least, most = (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
+        least, max_regression = (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
         if least > self.condition.share:
             return "failed"
-        return "passed" if most <= self.condition.share else "inconclusive"
+        return "passed" if max_regression <= self.condition.share else "inconclusive"
 
 
 def change_text(change: float) -> str:

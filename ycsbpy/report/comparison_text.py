@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["cells", "comparison_json", "comparison_lines", "comparison_markdown", "gate", "head", "headline"]
 
-_LONGEST_TITLE = 12
+_MAX_COLUMN_TITLE_CHARS = 12
 _MARKUP = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
 _ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 _LINKS = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
@@ -33,7 +33,7 @@ def comparison_lines(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
     above = [*(text for text, _ in headline(comparison)), *(f"! {warning}" for warning in comparison.warnings)]
     below = [*(text for text, _ in gate(comparison)), *(f"note: {note}" for note in comparison.notes)]
-    if max(map(len, comparison.labels)) > _LONGEST_TITLE:
+    if max(map(len, comparison.labels)) > _MAX_COLUMN_TITLE_CHARS:
         above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
         comparison = replace(comparison, labels=("", ""))
     rows = [head(comparison), *map(cells, comparison.rows + comparison.overall)]

@@ -45,8 +45,8 @@ __all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document
 SCHEMA = 2
 
 _FORMAT = Format("report", SCHEMA, key="schema")
-_LARGEST = 2048 * MIB
-_MOST_PHASES = 16
+_MAX_REPORT_BYTES = 2048 * MIB
+_MAX_PHASES = 16
 _ENVIRONMENT = {
     "cpus": int,
     "arguments": list[str],
@@ -225,7 +225,7 @@ def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
 def read_document(path: str) -> Document:
     """Read a document of this or an earlier version. Raises ``UsageError`` if this version cannot read the file."""
     try:
-        document = from_json(read_json(path, _LARGEST), file_name(path))
+        document = from_json(read_json(path, _MAX_REPORT_BYTES), file_name(path))
         for place, phase in enumerate(document.phases):
             checked(validate_summary, phase, "phases", place)
         if document.capacity is not None:
@@ -264,7 +264,7 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     for name, text in checked(dict[str, str], data.get("config"), "config").items():
         remember(name, text)  # earlier versions did not mask all secrets, and problems can repeat them
     stored = checked(list, data.get("phases"), "phases")
-    if len(stored) > _MOST_PHASES:
-        raise InvalidFieldError(f"are too many; the limit is {_MOST_PHASES}", "phases")
+    if len(stored) > _MAX_PHASES:
+        raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")
     phases = tuple(checked(summary_from_json, phase, "phases", place) for place, phase in enumerate(stored))
     return made_of(Document, data, **(with_problems(data, phases) if schema == 1 else {"phases": phases}))

@@ -22,7 +22,7 @@ __all__ = ["Side", "blocking_command", "largest_change"]
 
 _LEAST_SHARE = 0.1
 """A statement's change is reported only if it is at least this fraction of the time of all calls."""
-_LONGEST_TEXT = 160
+_MAX_STATEMENT_CHARS = 160
 
 
 class Side(NamedTuple):
@@ -83,7 +83,7 @@ def largest_change(sides: Sequence[Side], *, least_factor: float) -> str:
     places = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())
     where = f" ({places[0]})" if places else ""
     values = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
-    return f"the time of this call{where} differs most, {values}: {printable(text, _LONGEST_TEXT)}"
+    return f"the time of this call{where} differs most, {values}: {printable(text, _MAX_STATEMENT_CHARS)}"
 
 
 def _time_text(side: Side, text: str, both: Sequence[Side]) -> str:

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Subject", "listed", "subject_text"]
 
-_MOST_NAMES = 6
-_LONGEST_NAME = 60
+_MAX_NAMES_SHOWN = 6
+_MAX_NAME_CHARS = 60
 _KINDS = ("read", "update", "insert", "scan", "readmodifywrite", "delete")
 _YCSB = {
     "A": ("zipfian", {"read": "0.5", "update": "0.5"}),
@@ -38,7 +38,7 @@ class Subject(NamedTuple):
 
     @classmethod
     def of(cls, document: Document) -> Subject:
-        work, database = (printable(text, _LONGEST_NAME) for text in (_work(document), _database(document)))
+        work, database = (printable(text, _MAX_NAME_CHARS) for text in (_work(document), _database(document)))
         clients = document.everything.get("threadcount", "")
         if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
             return cls(work, database, "")
@@ -52,7 +52,7 @@ def subject_text(subjects: Iterable[Subject]) -> str:
         return ""
     works = sorted({each.work for each in found})
     work = listed(works, "workload")
-    if 1 < len(works) <= _MOST_NAMES and all(each.startswith("workload ") for each in works):
+    if 1 < len(works) <= _MAX_NAMES_SHOWN and all(each.startswith("workload ") for each in works):
         work = "workloads " + listed((each.removeprefix("workload ") for each in works), "workload")
     text = f"{work[:1].upper()}{work[1:]} on {listed((each.database for each in found), 'database')}"
     clients = {each.clients for each in found}
@@ -64,7 +64,7 @@ def subject_text(subjects: Iterable[Subject]) -> str:
 def listed(names: Iterable[str], noun: str) -> str:
     """Join names as ``a, b and c``, or return their count with ``noun`` if there are too many."""
     *first, last = dict.fromkeys(names)
-    if len(first) >= _MOST_NAMES:
+    if len(first) >= _MAX_NAMES_SHOWN:
         return counted(len(first) + 1, noun)
     return f"{', '.join(first)} and {last}" if first else last
 

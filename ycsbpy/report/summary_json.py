@@ -24,9 +24,9 @@ __all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 
 declare(Recovery, Verdict, Window)
 
-_MOST_SERIES = 2048
+_MAX_SERIES = 2048
 """The maximum number of series in a stored phase. Each takes half a megabyte of memory, however short its JSON is."""
-_LONGEST_NS = 10 * 366 * 86_400 * NS_PER_SECOND
+_MAX_DURATION_NS = 10 * 366 * 86_400 * NS_PER_SECOND
 
 
 def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]:
@@ -83,7 +83,7 @@ def validate_summary(summary: Summary) -> None:
     possible = {
         "phase": summary.phase in ("load", "warmup", "run"),
         "started_wall_ns": 0 <= summary.started_wall_ns < 2**63,
-        "elapsed_ns": 0 <= summary.elapsed_ns <= _LONGEST_NS,
+        "elapsed_ns": 0 <= summary.elapsed_ns <= _MAX_DURATION_NS,
         "clients": summary.clients > 0,
         "batch": summary.batch > 0,
         "target": not summary.target or summary.target > 1e-18,
@@ -107,7 +107,7 @@ def _read_windows(data: list[Any]) -> Sequence[Window]:
     def each() -> Iterator[Window]:
         for place, stored in enumerate(data):
             window = checked(kind, stored, place)
-            if not 0 <= window.start_ns <= window.end_ns <= _LONGEST_NS:
+            if not 0 <= window.start_ns <= window.end_ns <= _MAX_DURATION_NS:
                 raise InvalidFieldError("has impossible times", place)
             yield window
 
@@ -127,8 +127,8 @@ def _series_to_json(series: Series) -> dict[str, Any]:
 
 
 def _read_all_series(data: dict[str, Any]) -> dict[str, Series]:
-    if len(checked(dict, data)) > _MOST_SERIES:
-        raise InvalidFieldError(f"are too many; the limit is {_MOST_SERIES:,}")
+    if len(checked(dict, data)) > _MAX_SERIES:
+        raise InvalidFieldError(f"are too many; the limit is {_MAX_SERIES:,}")
     return {checked(str, name): checked(_read_series, series, name) for name, series in data.items()}
 
 

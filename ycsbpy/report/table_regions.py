@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["regions_of", "store_lines"]
 
-_MOST_LISTED = 8
+_MAX_STORES_LISTED = 8
 
 
 def regions_of(summary: Summary) -> Sequence[RegionCounts]:
@@ -35,7 +35,9 @@ def store_lines(summary: Summary) -> list[tuple[str, str]]:
         return []
     first, last = counts[0], counts[-1]
     stores = sorted({*first.replicas, *last.replicas, *(store.id for store in diagnosis.stores)})
-    names = f"stores {_listed(stores)}" if 1 < len(stores) <= _MOST_LISTED else f"the {counted(len(stores), 'store')}"
+    names = (
+        f"stores {_listed(stores)}" if 1 < len(stores) <= _MAX_STORES_LISTED else f"the {counted(len(stores), 'store')}"
+    )
     text = f"{sum(last.leaders.values()):,}; on {names}: {_spread(last, stores)}"
     if _spread(first, stores) != _spread(last, stores):
         text += f"; at the start: {_spread(first, stores)}"
@@ -44,7 +46,7 @@ def store_lines(summary: Summary) -> list[tuple[str, str]]:
 
 def _spread(counts: RegionCounts, stores: Sequence[int]) -> str:
     replicas, leaders = ([each.get(store, 0) for store in stores] for each in (counts.replicas, counts.leaders))
-    if len(stores) > _MOST_LISTED:
+    if len(stores) > _MAX_STORES_LISTED:
         return f"replicas {min(replicas):,} to {max(replicas):,}, leaders {min(leaders):,} to {max(leaders):,}"
     return f"replicas {_listed(replicas)}, leaders {_listed(leaders)}"
 

@@ -63,13 +63,13 @@ _AWAITED = {
 }
 _NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
 _LEAST_SHOWN_SHARE = 0.1
-_MOST_SHOWN_PLACES = 3
+_MAX_PART_GROUPS_SHOWN = 3
 _NOTABLE_GAP_NS = 2_000_000
 _SERVER_WORK, _LONG_WORK_NS = ("running", "tidb"), 2_000_000
 _ABOUT_NO_CALL = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
 _WITHOUT_CAUSE = (*_ABOUT_NO_CALL, UNEXPLAINED_TIME, SLOW_STORES)
-_LONGEST_STATEMENT = 220
-_MOST_PLACES = 3
+_MAX_STATEMENT_CHARS = 220
+_MAX_SOURCE_LOCATIONS = 3
 
 
 class Lead(NamedTuple):
@@ -166,7 +166,7 @@ def where_time_went(summary: Summary) -> Lead:
     text = times + _share_of(subject) + _name_of(subject, is_one_word=is_one_word)
     if is_one_word:
         return Lead(f"{text}. {ending}".strip())
-    return Lead(f"{text}:", printable(subject.text, _LONGEST_STATEMENT), ending)
+    return Lead(f"{text}:", printable(subject.text, _MAX_STATEMENT_CHARS), ending)
 
 
 def _too_short(summary: Summary) -> str:
@@ -188,7 +188,7 @@ def _name_of(subject: Subject, *, is_one_word: bool) -> str:
     if subject.text == "commit":
         name = "its commit"
     if subject.places:
-        name += f" ({', '.join(sorted(subject.places, key=lambda place: (len(place), place))[:_MOST_PLACES])})"
+        name += f" ({', '.join(sorted(subject.places, key=lambda place: (len(place), place))[:_MAX_SOURCE_LOCATIONS])})"
     return f"{name}, sent {subject.per_operation:,.0f} times" if subject.per_operation >= 2 else name
 
 
@@ -198,7 +198,7 @@ def _sentence(time: Breakdown, rate: str) -> str:
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
     if _of(time, _NOT_DIVIDED) >= (1 - _LEAST_SHOWN_SHARE / 2) * time.mean_ns and not time.of("unexplained"):
         return text
-    places = sorted(_PLACES, key=lambda place: -_of(time, _PLACES[place]))[:_MOST_SHOWN_PLACES]
+    places = sorted(_PLACES, key=lambda place: -_of(time, _PLACES[place]))[:_MAX_PART_GROUPS_SHOWN]
     shown = [place for place in places if _of(time, _PLACES[place]) >= _LEAST_SHOWN_SHARE * time.mean_ns]
     if time.of("client") > time.service_ns:  # the second-largest part explains why no client is free
         shown = places[:2]

@@ -202,9 +202,9 @@ def _needs_diagnosis(summary: Summary) -> bool:
 
 
 def _reach(clients: int, service_ns: float, batch: float) -> str:
-    most = per_second(clients * batch * NS_PER_SECOND / service_ns)
+    max_rate = per_second(clients * batch * NS_PER_SECOND / service_ns)
     unit = "per operation" if batch == 1 else f"per batch of {batch:,.0f}"
-    return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {most} per second"
+    return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {max_rate} per second"
 
 
 def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:

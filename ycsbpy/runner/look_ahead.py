@@ -72,7 +72,7 @@ class LookAhead:
         self.queue = OperationQueue(
             adapter.record_form(),
             capabilities_of(driver).data_limits,
-            most_bytes=AHEAD_BYTES,
+            max_bytes=AHEAD_BYTES,
             blind_updates=bool(workload.blind_updates),
             keeps_key_order=workload.key_order is not None and plan.batch == 1,
             has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay

@@ -30,7 +30,7 @@ _LEAST_S = 3.0
 same reason."""
 
 
-def most_processes() -> int:
+def max_processes() -> int:
     """Return how many processes this machine's cores and memory allow."""
     return max(1, min(usable_cores(), memory_limit() // _BYTES_EACH))
 
@@ -44,8 +44,8 @@ def processes_beside_server(driver: DriverBase) -> int:
     """
     address_of = capabilities_of(driver).address
     if address_of is None or not any(map(is_on_this_machine, address_of(driver).split(","))):
-        return most_processes()
-    return max(1, min(most_processes(), (os.cpu_count() or 1) // 2))
+        return max_processes()
+    return max(1, min(max_processes(), (os.cpu_count() or 1) // 2))
 
 
 def useful_processes(plan: PhasePlan, driver: DriverBase) -> int:
@@ -81,12 +81,12 @@ def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
 
 
 def _advice_without_free_cores() -> str:
-    if most_processes() == 1:
+    if max_processes() == 1:
         return "use a machine with more cores, and --workers auto"
     return "use a machine that the server does not share, or more processes with --workers N"
 
 
 def _advice_for_shards(count: int) -> str:
-    if count >= most_processes():
+    if count >= max_processes():
         return "use a machine with more cores, or more machines"
     return f"use more than these {count} processes, each with a core of its own"

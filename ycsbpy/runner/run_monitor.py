@@ -14,11 +14,11 @@ from ycsbpy.ops import Phase
 from ycsbpy.runner.mistake_watch import ScriptErrorWatch
 from ycsbpy.runner.run_problems import (
     ENOUGH_FAILURES,
+    describe_top_retried_error,
     failed_operations,
     give_up_seconds,
     misses_of_empty_table,
     missing_records,
-    most_retried,
     suspected_script_errors,
 )
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
@@ -108,7 +108,11 @@ class Watch:
         limit_ns = give_up_seconds(plan, ended, errors) * NS_PER_SECOND
         if plan.seconds and now_ns - self._began_ns > (plan.seconds + plan.give_up_after) * NS_PER_SECOND:
             limit_ns = limit_ns or plan.give_up_after * NS_PER_SECOND  # a driver may never end its last operations
-        if plan.insert_retries.backoff and self._in_vain_ns >= STUCK_NS and (why := most_retried(attempts)):
+        if (
+            plan.insert_retries.backoff
+            and self._in_vain_ns >= STUCK_NS
+            and (why := describe_top_retried_error(attempts))
+        ):
             until = f"it gives up after {limit_ns / NS_PER_SECOND:g} s" if limit_ns else "it does not give up"
             self._tell_once(make_problem(Kind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}"))
         if self._stop.reason == INTERRUPT:

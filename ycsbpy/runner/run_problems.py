@@ -55,13 +55,13 @@ __all__ = [
     "client_is_limit",
     "commonest_error",
     "cpu_advice",
+    "describe_top_error",
+    "describe_top_retried_error",
     "failed_operations",
     "find_script_errors",
     "give_up_seconds",
     "misses_of_empty_table",
     "missing_records",
-    "most_frequent",
-    "most_retried",
     "problems_of",
     "started_late",
     "suspected_script_errors",
@@ -112,7 +112,7 @@ LATE_SHARE = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
-_LONGEST_EXCEPTION = 160
+_MAX_EXCEPTION_CHARS = 160
 
 ENOUGH_FAILURES = 10
 """The number of failures without any success after which an operation counts as broken."""
@@ -241,13 +241,13 @@ def failed_operations(
         more = f", and {ended.unknown:,} with an unknown outcome"
     if so_far:
         return make_problem(
-            kind, f"{count:,} of {ended.done:,} so far{more}{most_frequent(errors)}", RunError.exit_code
+            kind, f"{count:,} of {ended.done:,} so far{more}{describe_top_error(errors)}", RunError.exit_code
         )
-    text = f"{count:,} of {ended.done:,}{more}{most_frequent(errors, calls)}"
+    text = f"{count:,} of {ended.done:,}{more}{describe_top_error(errors, calls)}"
     rejected = rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
     text += rejected
     if raised := next(filter(_is_in_scenario, errors), None):  # do not suggest allowing a script error
-        if (place := printable(raised.example, _LONGEST_EXCEPTION)) not in text:
+        if (place := printable(raised.example, _MAX_EXCEPTION_CHARS)) not in text:
             text += f"; also {place}"
     elif not rejected or plan.phase != Phase.LOAD:
         text += f"; --allow-errors sets how many may fail (now {plan.allowed_errors})"
@@ -274,7 +274,7 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     return max(same_errors.values(), key=lambda same: sum(error.count for error in same))[0]
 
 
-def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
+def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
     """Describe the most frequent error other than an interruption, with advice or its source location.
 
     Advice on conflicts needs the phase's ``calls``.
@@ -286,11 +286,11 @@ def most_frequent(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] 
     if first.error in CONFLICTS and calls is not None:
         text += f" ({_advice_on_conflict(first.error, calls.get(first.kind))})"
     if _is_in_scenario(first):
-        text = printable(first.example, _LONGEST_EXCEPTION)
+        text = printable(first.example, _MAX_EXCEPTION_CHARS)
     return f"; the most frequent error: {text}"
 
 
-def most_retried(attempts: Attempts | None) -> str:
+def describe_top_retried_error(attempts: Attempts | None) -> str:
     """Describe the most frequent error among retried attempts."""
     failed = attempts.failed if attempts else {}
     return f"; the most frequent error: {max(failed, key=failed.__getitem__)}" if failed else ""
@@ -343,14 +343,12 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
     if summary.stopped_by == NO_PROGRESS:
         symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
         causes = [problem for problem in seen if problem.kind not in symptoms]
-        why = f"; {causes[0].text}" if causes else most_frequent(summary.errors, summary.calls)
+        why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
         limit_s = give_up_seconds(plan, ended, summary.errors) or plan.give_up_after
-        text = f"nothing succeeded for {limit_s:g} s{why or most_retried(summary.attempts)}; see --give-up-after"
+        text = f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; see --give-up-after"
         return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by == INCOMPLETE_STEP:
-        text = (
-            f"a step is not complete, so the later steps were not begun{most_frequent(summary.errors, summary.calls)}"
-        )
+        text = f"a step is not complete, so the later steps were not begun{describe_top_error(summary.errors, summary.calls)}"
         return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Blocks", "block_size"]
 
-_MOST_RECORDS = 1000
+_MAX_BATCH_RECORDS = 1000
 _FEWEST_BLOCKS = 256
 _SHRINK_AFTER_CONFLICT = 8
 _GROW_AFTER_TRANSACTIONS = 100
@@ -47,7 +47,7 @@ def block_size(recordcount: int) -> int:
     A load of few records gets small batches, because each record may be large, such as a whole warehouse, and all
     clients need work.
     """
-    return max(1, min(_MOST_RECORDS, recordcount // _FEWEST_BLOCKS))
+    return max(1, min(_MAX_BATCH_RECORDS, recordcount // _FEWEST_BLOCKS))
 
 
 @runtime_checkable
@@ -95,7 +95,7 @@ class Blocks:
     before_block: Callable[[], Awaitable[None]]
     _unfinished: dict[int, _Attempts] = field(default_factory=dict)
     _since_conflict: int = 0
-    most_in_transaction: int = field(init=False)
+    max_transaction_records: int = field(init=False)
     """The current limit on records per transaction.
 
     Each conflict lowers it for all clients, because records that change the same rows can deadlock only if a
@@ -103,7 +103,7 @@ class Blocks:
     """
 
     def __post_init__(self) -> None:
-        self.most_in_transaction = self.size
+        self.max_transaction_records = self.size
 
     def performer(self, step: Step, function: Function, table: Table) -> Performer:
         """Return an executor that loads one batch per operation. ``function`` is the load step with its parameters
@@ -156,9 +156,9 @@ class Blocks:
         self._since_conflict += 1
         if next(earlier_attempts):
             self._since_conflict = 0
-            self.most_in_transaction = max(1, self.most_in_transaction // _SHRINK_AFTER_CONFLICT)
+            self.max_transaction_records = max(1, self.max_transaction_records // _SHRINK_AFTER_CONFLICT)
         elif self._since_conflict % _GROW_AFTER_TRANSACTIONS == 0:
-            self.most_in_transaction = min(self.size, 2 * self.most_in_transaction)
+            self.max_transaction_records = min(self.size, 2 * self.max_transaction_records)
         transaction = db._calls
         try:
             if self.log is not None:

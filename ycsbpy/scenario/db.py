@@ -41,9 +41,9 @@ Answer = TypeVar("Answer")
 CLIENT_NUMBER = ContextVar("client_number", default=0)
 """The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
 _PAGE = 1024
-_MOST_EVENTS = 100
-_LONGEST_EVENT = 60
-_LARGEST_AMOUNT = 10**12
+_MAX_EVENT_COUNTERS = 100
+_MAX_EVENT_NAME_LENGTH = 60
+_MAX_COUNTER_INCREMENT = 10**12
 
 
 class MissingAwaitError(UsageError):
@@ -202,7 +202,7 @@ class Db(DbCalls):
         pending = self._events or {}
         if not isinstance(event, str) or not (event in known or event in pending):
             _check_new_event(event, len(known.keys() | pending.keys()))
-        if not isinstance(amount, int) or not 0 <= amount <= _LARGEST_AMOUNT:
+        if not isinstance(amount, int) or not 0 <= amount <= _MAX_COUNTER_INCREMENT:
             raise UsageError(f"db.count: the amount must be a whole number from 0 to 10^12, not {amount!r:.40}")
         if self._outer is None:
             known[event] = known.get(event, 0) + amount
@@ -370,10 +370,14 @@ def is_script_error(db: Db, error: AccessError | None = None) -> bool:
 
 
 def _check_new_event(event: object, others: int) -> None:
-    if not isinstance(event, str) or not 0 < len(event) <= _LONGEST_EVENT or not event.isprintable():
-        raise UsageError(f"db.count: name the event with 1 to {_LONGEST_EVENT} printable characters, not {event!r:.70}")
-    if others >= _MOST_EVENTS:
-        raise UsageError(f"db.count: an operation can have at most {_MOST_EVENTS} events; leave keys out of the names")
+    if not isinstance(event, str) or not 0 < len(event) <= _MAX_EVENT_NAME_LENGTH or not event.isprintable():
+        raise UsageError(
+            f"db.count: name the event with 1 to {_MAX_EVENT_NAME_LENGTH} printable characters, not {event!r:.70}"
+        )
+    if others >= _MAX_EVENT_COUNTERS:
+        raise UsageError(
+            f"db.count: an operation can have at most {_MAX_EVENT_COUNTERS} events; leave keys out of the names"
+        )
 
 
 async def _as_list(pairs: AsyncIterator[Pair]) -> list[Pair]:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
 __all__ = [
-    "MOST_RECORDS",
+    "MAX_STEP_RECORDS",
     "RETRIES",
     "Function",
     "Scenario",
@@ -41,14 +41,14 @@ Mode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
 )
 
-MOST_RECORDS = 2**56
+MAX_STEP_RECORDS = 2**56
 """The maximum number of records in one load step."""
 RETRIES = 100
 """The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
 _KINDS = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
-_MOST_OPERATIONS = _MOST_LOAD_STEPS = 100
+_MAX_OPERATIONS = _MAX_LOAD_STEPS = 100
 _SEED_STRIDE = 0x9E37_79B9_7F4A_7C15
 
 
@@ -315,8 +315,8 @@ class Scenario:
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
             _add_step(self.operations, step)
-            if len(self.operations) > _MOST_OPERATIONS:
-                raise UsageError(f"a scenario can have at most {_MOST_OPERATIONS} operations")
+            if len(self.operations) > _MAX_OPERATIONS:
+                raise UsageError(f"a scenario can have at most {_MAX_OPERATIONS} operations")
             return function
 
         return add if function is None else add(function)
@@ -365,8 +365,8 @@ class Scenario:
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all steps together; choose another")
             _add_step(self._load_steps, replace(step, count=_make_count(count, step.name)))
-            if len(self._load_steps) > _MOST_LOAD_STEPS:
-                raise UsageError(f"a scenario can have at most {_MOST_LOAD_STEPS} load steps")
+            if len(self._load_steps) > _MAX_LOAD_STEPS:
+                raise UsageError(f"a scenario can have at most {_MAX_LOAD_STEPS} load steps")
             return function
 
         return add if function is None else add(function)
@@ -535,7 +535,7 @@ def checked_weight(weight: object, name: str) -> float:
 
 
 def _make_count(count: Count | None, name: str) -> int | Step | None:
-    if count is None or (isinstance(count, int) and 0 <= count <= MOST_RECORDS):
+    if count is None or (isinstance(count, int) and 0 <= count <= MAX_STEP_RECORDS):
         return count
     if not callable(count) or inspect.iscoroutinefunction(count):
         raise UsageError(

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
 __all__ = ["dry_run_lines"]
 
-_MOST_LOADED_RECORDS = 10_000
-_MOST_SEARCHED_OPERATIONS = 100_000
+_MAX_LOADED_RECORDS = 10_000
+_MAX_SEARCHED_OPERATIONS = 100_000
 _FIRST_OPERATIONS = 3
 _SHOWN_CALLS = 20
 _SHOWN_KEYS = 5
@@ -79,13 +79,13 @@ def _simulate_load(
 ) -> list[tuple[str, list[Rehearsed]]]:
     """Simulate the first records of each load step, and the ``after_load`` hooks. Return ``(label, operations)``
     pairs."""
-    most = _MOST_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
+    max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
         step, numbers = numbered.step, numbered.own_numbers(records)
         done = dry_run.simulate(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
         if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
-            done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : most])  # later calls may read them
+            done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them
         if lacks_records and done:
             done[-1] = _excuse_failure(done[-1])
         lacks_records |= len(done) < len(numbers)
@@ -142,7 +142,7 @@ def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
     """Yield the number and name of a run's first few operations, and of the first occurrence of every other
     operation."""
     missing = set(workload.operation_names(Phase.RUN))
-    for number in range(_MOST_SEARCHED_OPERATIONS if missing else 0):
+    for number in range(_MAX_SEARCHED_OPERATIONS if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
         if number < _FIRST_OPERATIONS or name in missing:
             missing.discard(name)

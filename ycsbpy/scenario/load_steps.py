@@ -10,7 +10,7 @@ from numbers import Integral
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.definition import MOST_RECORDS
+from ycsbpy.scenario.definition import MAX_STEP_RECORDS
 from ycsbpy.scenario.script import place_of
 from ycsbpy.scenario.steps import call_plain
 
@@ -49,7 +49,7 @@ def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
     if isinstance(step.count, int):
         return step.count
     count = call_plain(step.count, scenario, config)
-    if not isinstance(count, Integral) or not 0 <= int(count) <= MOST_RECORDS:
+    if not isinstance(count, Integral) or not 0 <= int(count) <= MAX_STEP_RECORDS:
         place = place_of(step.count.function)
         raise UsageError(f"{place}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")
     return int(count)

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["ALL_CALLS", "Call", "DryRun", "Rehearsed", "may_need_answers"]
 
 _SECONDS = 2.0
-_MOST_BYTES = 1 << 26
+_MAX_WRITTEN_BYTES = 1 << 26
 _OWN_CALLS = ("sql", "command")
 ALL_CALLS = frozenset({"keys", *_OWN_CALLS})
 _WHATEVER_THE_ANSWER = ("raised_NameError", "raised_MissingAwaitError", "raised_NotSupportedError", "raised_UsageError")
@@ -152,7 +152,7 @@ class DryRun:
                 result = Result(Outcome.OK)
             done.append(Rehearsed(step.name, number, self._calls.copy(), result, needs_server))
             size += sum(map(len, done[-1].written.values()))
-            if result.outcome or size > _MOST_BYTES or time.monotonic() > deadline:
+            if result.outcome or size > _MAX_WRITTEN_BYTES or time.monotonic() > deadline:
                 break
         return done
 

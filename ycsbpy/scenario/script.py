@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Script", "check_no_script_is_loading", "file_of", "located", "place_of", "scenario_in"]
 
-_MOST_BYTES = 16 << 20
+_MAX_SCRIPT_BYTES = 16 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,12 +45,12 @@ class Script:
         try:
             path = builtin_paths.get("oltp" if name in SYSBENCH_TESTS else name) or Path(name).expanduser().absolute()
             with path.open("rb") as file:
-                source = file.read(_MOST_BYTES + 1)
+                source = file.read(_MAX_SCRIPT_BYTES + 1)
         except (OSError, RuntimeError, ValueError) as error:
             hint = f"; for the built-in scenario, write {Path(name).stem}" if Path(name).stem in builtin_paths else ""
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
-        if len(source) > _MOST_BYTES:
-            raise UsageError(f"{printable(name)}: a scenario can have at most {_MOST_BYTES >> 20} MiB")
+        if len(source) > _MAX_SCRIPT_BYTES:
+            raise UsageError(f"{printable(name)}: a scenario can have at most {_MAX_SCRIPT_BYTES >> 20} MiB")
         with _lock:
             loaded = _loaded_scripts.get((str(path), source))
             if loaded is None or loaded.modules.have_changed():

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 __all__ = ["checksum_of", "texts_of"]
 
 _FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
-_MOST_BYTES = 16 << 20
+_MAX_FILE_BYTES = 16 << 20
 _STATEMENT = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
 _WORD_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
 """Matches an SQL token (captured), or a comment or pg_dump's random key (not captured). ``/*! … */`` is code in
@@ -79,7 +79,7 @@ class _Collector:
         with suppress(OSError, ValueError):
             folder = (self._folder / path).parent
             for file in sorted(folder.glob(path.name)) or sorted(folder.glob(f"*/{path.name}")):
-                if file.is_file() and file.stat().st_size <= _MOST_BYTES:
+                if file.is_file() and file.stat().st_size <= _MAX_FILE_BYTES:
                     yield file.read_text(encoding="utf-8", errors="replace")
 
     def _of_function(self, function: FunctionType) -> Iterator[str]:

@@ -226,12 +226,12 @@ class ScenarioWorkload(StepSource, Workload):
         """
         return self.config.adapted(self.script.run()) if self.script else self.scenario
 
-    def _sample(self, most: int) -> list[Rehearsed]:
-        """Simulate the load for about ``most`` random records, divided proportionally among the steps, with at least
+    def _sample(self, max_records: int) -> list[Rehearsed]:
+        """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at least
         one each."""
         dry_run, sample = DryRun(self._stand_in, self.config, self.seed), []
         for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.own_numbers(self.records)
-            count = min(len(records), max(1, most * len(records) // max(1, len(self.records))))
+            count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample

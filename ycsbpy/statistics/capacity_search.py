@@ -39,7 +39,7 @@ __all__ = ["Answer", "CapacitySearch", "Ending", "Step"]
 _USUAL_S = 180
 """The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
 _NARROW_S, _HOLD_S, _BUDGET_S = 10, 30, 115
-_LONGEST_DOUBLING_S = 2 * _USUAL_S
+_MAX_DOUBLING_S = 2 * _USUAL_S
 """The search ends if doubling has found no limit after this many seconds. Slow clusters need long steps."""
 _LEAST_COUNTED_S = 3
 _NEAR, _NEAR_S = 0.03, 15
@@ -71,7 +71,7 @@ class Ending(Enum):
     """Time ran out, and the sustained test of the final rate missed an SLO."""
     TOO_LOW = "too low"
     """Even the lowest rate missed an SLO."""
-    AT_MOST = "at most"
+    MAX_RATE_REACHED = "at most"
     """The highest allowed rate met the SLOs for half a minute."""
     STOPPED = "stopped"
     """The caller ended the search, or time ran out before any rate missed an SLO."""
@@ -179,9 +179,9 @@ class CapacitySearch:
             if rate >= self._max_rate:
                 yield Step(rate, 1, self._long(_HOLD_S), self._long(_HOLD_S))
                 if self._excess() <= 1:
-                    self._answer = Answer(rate, rate, math.inf, Ending.AT_MOST)
+                    self._answer = Answer(rate, rate, math.inf, Ending.MAX_RATE_REACHED)
                     return
-            if self._spent > self._long(_LONGEST_DOUBLING_S):
+            if self._spent > self._long(_MAX_DOUBLING_S):
                 return
             if rate < self._max_rate:
                 rate = min(rate * 2, self._max_rate)

@@ -37,7 +37,7 @@ FORMAT = Format("note of deletes", key="format")
 
 _MAX_UNRECORDED_INTERVALS = 10
 """A killed run has probably deleted at most this many update intervals' worth of records since its last update."""
-_MOST_IN_FLIGHT = 4096
+_MAX_IN_FLIGHT = 4096
 _LAST_S = 2.0
 
 
@@ -146,7 +146,7 @@ async def _end_of_doubt(driver: Driver | SyncDriver, workload: CoreWorkload, run
         return records.stop
     end = await first_free(driver, workload, max(first, records.stop))
     gaps = known_gaps(workload)
-    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MOST_IN_FLIGHT)))
+    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT)))
     near = [number for number in following if number < end]
     existing = await exist(driver, workload, near)
     return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)

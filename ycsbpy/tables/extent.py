@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["Undeleted", "after_deletes", "end_of_records", "on_remaining", "undeleted_records"]
 
 _NEXT = 8
-_MOST_READS_OF_A_RUN = 20_000
+_MAX_GAP_READS = 20_000
 """The maximum reads that a run spends on resolving unacknowledged inserts. Any further gaps are skipped entirely."""
 
 
@@ -92,7 +92,7 @@ async def _records_to_delete(
     if oldest is None:
         return range(0)
     end = wanted.stop if has_range else await first_free(driver, workload, max(oldest, wanted.stop))
-    if sum(gap.most_missing for gap in known_gaps(workload).within(range(start, oldest))) >= oldest - start:
+    if sum(gap.max_missing for gap in known_gaps(workload).within(range(start, oldest))) >= oldest - start:
         return range(start, end)
     return range(oldest, end)
 
@@ -116,7 +116,7 @@ async def on_remaining(
             records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
         elif recorded and not _has_range(job.config):
             records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
-    gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
+    gaps = await narrow_gaps(driver, workload, records, _MAX_GAP_READS)
     if wanted and not gaps.count_outside(records):
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.doubt(), _gaps_line(gaps)))):
@@ -192,7 +192,7 @@ async def after_deletes(driver: Driver | SyncDriver, workload: Workload, before:
         return workload
     oldest = before.source.oldest
     records = range(oldest, await first_free(driver, workload, max(oldest, records_of(before).stop)))
-    gaps = await narrow_gaps(driver, workload, records, _MOST_READS_OF_A_RUN)
+    gaps = await narrow_gaps(driver, workload, records, _MAX_GAP_READS)
     if gaps.count_outside(records):
         return on_records(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

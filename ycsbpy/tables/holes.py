@@ -33,9 +33,9 @@ __all__ = ["Acknowledged", "HoleSearch", "Holes", "numbers_its_records", "stretc
 
 _LEAST_STRETCH = 4096
 _AT_ONCE = 256
-_MOST_READ_EXACTLY = 1_000_000
+_MAX_EXHAUSTIVE_READS = 1_000_000
 """The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
-_BEFORE_A_SIGN, _WITHIN_A_STALL, _MOST_GAPS = 64, 192, 64
+_BEFORE_A_SIGN, _WITHIN_A_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 """The sample sizes before a stall or failed insert and within a stall, and the maximum failed ranges to sample."""
 _FURTHER_BACK = [round(2 ** (step / 4)) for step in range(4, 64)]
 """How far before a suspected failover single records are probed, in multiples of ``stretch_of``."""
@@ -160,7 +160,7 @@ class HoleSearch:
             ranks.update(place.start - distance * self._stretch for distance in _FURTHER_BACK)
         for stall in map(records.ranks, suspects.stalls):
             ranks.update(range(stall.start - _BEFORE_A_SIGN, stall.start), _spread(stall, _WITHIN_A_STALL))
-        for after_gap in records.first_ranks[1:-1][:_MOST_GAPS]:
+        for after_gap in records.first_ranks[1:-1][:_MAX_PROBED_GAPS]:
             ranks.update(range(after_gap - _BEFORE_A_SIGN, after_gap))
         return sorted(ranks)
 
@@ -181,7 +181,7 @@ class HoleSearch:
             distance += len(ranks)
             if missing := await self._missing_ranks(ranks):
                 self._add_hole(missing[0], missing[-1], len(missing))
-                if distance >= _MOST_READ_EXACTLY and (skipped := next_ranks(distance // 8)):
+                if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_ranks(distance // 8)):
                     self._add_hole(skipped[0], skipped[-1], 0)
                     self.holes.is_exact = False
                     distance += len(skipped)

@@ -23,7 +23,7 @@ from ycsbpy.tables.insert_position import exist, first_free, missing_share
 from ycsbpy.tables.users import each_second
 from ycsbpy.workload.core import CoreWorkload, begin_with_gaps, insert_results, records_of
 from ycsbpy.workload.gaps import Gap, Gaps
-from ycsbpy.workload.insert_results import MOST_GAPS, Numbering
+from ycsbpy.workload.insert_results import MAX_GAPS, Numbering
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
@@ -74,9 +74,9 @@ def _text_of(entry: _InsertsEntry) -> str:
     Each gap is a list: its distance from the previous gap, its length, and, if inexact, its maximum missing records.
     """
     gaps, previous_stop = [], 0
-    for gap in entry.gaps.at_most(MOST_GAPS):
+    for gap in entry.gaps.merge_down_to(MAX_GAPS):
         numbers = [gap.start - previous_stop, len(gap.records)]
-        gaps.append(numbers if gap.is_exact else [*numbers, gap.most_missing])
+        gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
         previous_stop = gap.stop
     stored: dict[str, Any] = {**FORMAT.marker, "end": entry.end, "gaps": gaps, "rest": None}
     if entry.rest is not None:
@@ -86,11 +86,11 @@ def _text_of(entry: _InsertsEntry) -> str:
 
 def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
     gaps, stop = [], 0
-    for distance, length, *most_missing in stored["gaps"]:
+    for distance, length, *max_missing in stored["gaps"]:
         start = stop + _parse_number(distance)
         stop = _parse_number(start + _parse_number(length))
-        if most_missing:
-            gaps.append(Gap(start, stop, _parse_number(most_missing[0]), is_exact=False))
+        if max_missing:
+            gaps.append(Gap(start, stop, _parse_number(max_missing[0]), is_exact=False))
         else:
             gaps.append(Gap.of(range(start, stop)))
     rest = None
@@ -169,7 +169,7 @@ async def narrow_gaps(
     driver: Driver | SyncDriver,
     workload: CoreWorkload,
     records: range,
-    most_reads: int = MAX_COUNT,
+    max_reads: int = MAX_COUNT,
     say: Callable[[str], None] = lambda _: None,
 ) -> Gaps:
     """Return the unacknowledged inserts among ``records``, narrowing inexact ranges by reading them.
@@ -178,18 +178,18 @@ async def narrow_gaps(
     so that a later read reports the loss.
     """
     known = insert_results(workload).all_gaps().within(records)
-    all_reads = min(most_reads, known.size - known.only_exact().size)
+    all_reads = min(max_reads, known.size - known.only_exact().size)
     gaps: list[Gap] = []
     reads, told_s = 0, time.monotonic()
     for gap in known:
         if gap.is_exact:
             gaps.append(gap)
             continue
-        to_read, excused = gap.records[: most_reads - reads], 0
+        to_read, excused = gap.records[: max_reads - reads], 0
         for offset in range(0, len(to_read), _READS_AT_ONCE):
             numbers = to_read[offset : offset + _READS_AT_ONCE]
             for number, is_there in zip(numbers, await exist(driver, workload, numbers), strict=True):
-                if not is_there and excused < gap.most_missing:
+                if not is_there and excused < gap.max_missing:
                     _append_record(gaps, number)
                     excused += 1
             reads += len(numbers)

@@ -35,7 +35,7 @@ __all__ = ["LoadCheck"]
 T = TypeVar("T")
 
 _SAMPLE_S = 10.0
-_MOST_SEARCHES = 2
+_MAX_SEARCHES = 2
 _LAG_S = (0.0, 0.5, 2.0)
 """The delay before each attempt to read the sample. A proxy may send reads to a lagging replica."""
 
@@ -105,7 +105,7 @@ class LoadCheck:
             self._holes = search.holes
             await search.find_all(failover_watch.suspects)
 
-        for _ in range(_MOST_SEARCHES):  # a failover during the search can lose records that were just read
+        for _ in range(_MAX_SEARCHES):  # a failover during the search can lose records that were just read
             servers_lost = failover_watch.servers_lost
             await self._despite_outage(find_holes, say)
             if servers_lost == failover_watch.servers_lost:

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 __all__ = ["key_pattern"]
 
 _EXAMPLES = 100
-_MOST_KINDS = 32
-_MOST_TAGS = 4
+_MAX_KEY_GROUPS = 32
+_MAX_TAG_VALUES = 4
 _WORD = re.compile(rb"[A-Za-z_.-]*")
 _WORD_AND_END = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
 _TAGS = re.compile(rb"[ -/:-~]+")  # printable, but no digits
@@ -37,7 +37,7 @@ def key_pattern(config: ScenarioConfig, *, of_load: bool = False) -> Callable[[b
     kinds = defaultdict(list)
     for key in _examples(config, of_load=of_load):
         kinds[_kind(key)].append(key)
-    if not kinds or len(kinds) > _MOST_KINDS:
+    if not kinds or len(kinds) > _MAX_KEY_GROUPS:
         return None
     patterns = [_pattern(keys) for keys in kinds.values()]
     if None in patterns:
@@ -94,7 +94,7 @@ def _layout(keys: Collection[bytes]) -> bytes:
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes
         values = bytes(sorted(set(column)))
-        is_tag = len(values) <= _MOST_TAGS and _TAGS.fullmatch(values)
+        is_tag = len(values) <= _MAX_TAG_VALUES and _TAGS.fullmatch(values)
         expression += b"[%s]" % re.escape(values) if is_tag else b"."
     have_one_length = len(set(map(len, keys))) == 1
     return expression + rb"\Z" if have_one_length else expression

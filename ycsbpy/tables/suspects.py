@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Suspects", "joined"]
 
-_MOST_STORED = 32
+_MAX_STORED_RANGES = 32
 """The maximum ranges per list in a checkpoint, which is limited to a few kB. Beyond that, the closest are merged."""
 
 
@@ -79,7 +79,7 @@ def _ranges(pairs: Iterable[Sequence[int]]) -> list[range]:
 
 
 def _joined_to_fit(ranges: Sequence[range]) -> Sequence[range]:
-    if len(ranges) <= _MOST_STORED:
+    if len(ranges) <= _MAX_STORED_RANGES:
         return ranges
     gaps = sorted(later.start - earlier.stop for earlier, later in pairwise(ranges))
-    return joined(ranges, gap=gaps[-_MOST_STORED])
+    return joined(ranges, gap=gaps[-_MAX_STORED_RANGES])

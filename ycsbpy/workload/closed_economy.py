@@ -30,7 +30,7 @@ __all__ = ["BALANCE", "ClosedEconomy", "balance_of"]
 BALANCE = 1000
 """The initial balance of each account."""
 
-_LARGEST = 100
+_MAX_TRANSFER = 100
 """The largest amount of a transfer."""
 
 
@@ -75,7 +75,7 @@ class ClosedEconomy(CoreWorkload):
         """
         draw = random.Random(self.seed + operation.number)  # noqa: S311  not for secrets
         other = draw.randrange(self.settings.recordcount - 1)
-        amount = draw.randint(1, _LARGEST)
+        amount = draw.randint(1, _MAX_TRANSFER)
         field = self.settings.fieldnames[0]
 
         def changed(rows: Sequence[Row]) -> Sequence[Row]:

@@ -21,7 +21,7 @@ __all__ = ["Explanation", "explain"]
 DRAWN = 10_000
 HOT = 10
 MIB = 1 << 20
-_MOST_BYTES, _PER_FIELD = 2048 * MIB, 500
+_MAX_SAMPLE_BYTES, _PER_FIELD = 2048 * MIB, 500
 """The byte budget that shrinks the sample when records are large, and the per-field overhead that counts against it."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
@@ -74,7 +74,7 @@ class _Drawn(Protocol):
 def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
     """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
-    drawn = min(drawn, max(10, _MOST_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames))))
+    drawn = min(drawn, max(10, _MAX_SAMPLE_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames))))
     source = workload.source.clone()
     columns = {name: place for place, name in enumerate(settings.fieldnames)}
     records = settings.insertcount or settings.recordcount

@@ -15,7 +15,7 @@ __all__ = ["Gap", "Gaps"]
 
 
 class Gap(NamedTuple):
-    """A range ``[start, stop)`` of record numbers, of which up to ``most_missing`` may be missing from the table.
+    """A range ``[start, stop)`` of record numbers, of which up to ``max_missing`` may be missing from the table.
 
     If ``is_exact``, no insert in the range was acknowledged. Otherwise the records must be read to find the missing
     ones.
@@ -23,7 +23,7 @@ class Gap(NamedTuple):
 
     start: int
     stop: int
-    most_missing: int
+    max_missing: int
     is_exact: bool
 
     @classmethod
@@ -38,8 +38,8 @@ class Gap(NamedTuple):
     def join(self, later: Gap) -> Gap:
         """Merge this gap with a later one, including the records between them."""
         stop = max(self.stop, later.stop)
-        most_missing = min(self.most_missing + later.most_missing, stop - self.start)
-        return Gap(self.start, stop, most_missing, self.is_exact and later.is_exact and later.start <= self.stop)
+        max_missing = min(self.max_missing + later.max_missing, stop - self.start)
+        return Gap(self.start, stop, max_missing, self.is_exact and later.is_exact and later.start <= self.stop)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +81,7 @@ class Gaps:
         for gap in self:
             start, stop = max(gap.start, records.start), min(gap.stop, records.stop)
             if start < stop:
-                parts.append(Gap(start, stop, min(gap.most_missing, stop - start), gap.is_exact))
+                parts.append(Gap(start, stop, min(gap.max_missing, stop - start), gap.is_exact))
         return Gaps(tuple(parts))
 
     def without(self, records: range) -> Gaps:
@@ -102,7 +102,7 @@ class Gaps:
             record += max(0, gap.stop - max(gap.start, start))
         return record
 
-    def at_most(self, count: int) -> Gaps:
+    def merge_down_to(self, count: int) -> Gaps:
         """Reduce the set to at most ``count`` gaps by merging the closest ones. The count of possibly missing records
         is preserved."""
         gaps = self.gaps

@@ -11,9 +11,9 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.workload import OperationSource
 
-__all__ = ["MOST_GAPS", "InsertResults", "Numbering"]
+__all__ = ["MAX_GAPS", "InsertResults", "Numbering"]
 
-MOST_GAPS = 300
+MAX_GAPS = 300
 """The maximum number of ranges of possibly missing records in a table's metadata. Beyond it, the closest ranges are
 merged."""
 
@@ -56,7 +56,7 @@ class InsertResults:
     def follow(self, source: OperationSource, numbering: Numbering) -> None:
         """Switch to a new operation source, keeping the insert results of the current one."""
         self.update()
-        self._of_other_sources = (self.own_gaps() | self._in_flight()).at_most(MOST_GAPS)
+        self._of_other_sources = (self.own_gaps() | self._in_flight()).merge_down_to(MAX_GAPS)
         self.earlier = self.without_rewritten(self.earlier)
         self._start(source, numbering)
 
@@ -72,7 +72,7 @@ class InsertResults:
             return
         failed = source.failed_inserts(self.settled, settled)
         records = (part for inserts in failed for part in source.records_of_inserts(inserts.start, inserts.stop))
-        self._failed = Gaps.of((*self._failed, *map(Gap.of, records))).at_most(MOST_GAPS)
+        self._failed = Gaps.of((*self._failed, *map(Gap.of, records))).merge_down_to(MAX_GAPS)
         after_last_success = failed[-1].start if failed and failed[-1].stop == settled else settled
         if after_last_success > self.settled:
             self.end = max(self.end, self.record_of(after_last_success - 1) + 1)
@@ -84,7 +84,7 @@ class InsertResults:
         self.update()
         first = self.source.inserted
         unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_of(first)))
-        self._failed = (self._failed | Gaps.of(map(Gap.of, unsent)).within(range(end))).at_most(MOST_GAPS)
+        self._failed = (self._failed | Gaps.of(map(Gap.of, unsent)).within(range(end))).merge_down_to(MAX_GAPS)
 
     def record_of(self, insert: int) -> int:
         """Return the record number of the current source's n-th insert."""

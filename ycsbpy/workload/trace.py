@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 __all__ = ["ReplayWorkload", "TraceWorkload", "traced"]
 
-_MOST_SKIPPED = 100_000_000
-_MOST_SKIPPED_BYTES = 10**12
+_MAX_SKIPPED_OPERATIONS = 100_000_000
+_MAX_SKIPPED_BYTES = 10**12
 _SAY_TIMES = 20
 _WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
@@ -58,9 +58,9 @@ def traced(
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
-    most = min(_MOST_SKIPPED, _MOST_SKIPPED_BYTES // max(1, record_bytes))
-    if inserts and first > most:
-        raise UsageError(f"--from: the limit is {most}, because the keys depend on all earlier inserts")
+    max_skipped = min(_MAX_SKIPPED_OPERATIONS, _MAX_SKIPPED_BYTES // max(1, record_bytes))
+    if inserts and first > max_skipped:
+        raise UsageError(f"--from: the limit is {max_skipped}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
         operation = workload.draw(phase, number)
         if inserts and operation.kind == OpKind.INSERT:
@@ -69,7 +69,7 @@ def traced(
             if workload.blind_updates and operation.kind == OpKind.UPDATE:
                 operation.kind = OpKind.INSERT  # which a replay also sends without a read
             yield line_of(operation, None if due_ns is None else due_ns(number))
-        elif number and not number % (most // _SAY_TIMES):
+        elif number and not number % (max_skipped // _SAY_TIMES):
             say(f"{number:,} of {first:,} earlier operations generated …")
 
 
@@ -97,7 +97,7 @@ class ReplayWorkload(Workload):
         self._store, self._operations, self._count = store, store.operations(), store.count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
-        self._noise = random.Random(0).randbytes(_NOISE_BYTES + max(store.largest, self._field_length))  # noqa: S311
+        self._noise = random.Random(0).randbytes(_NOISE_BYTES + max(store.max_value_bytes, self._field_length))  # noqa: S311
         if as_text:
             self._noise = self._noise.translate(_PRINTABLE)
         self._needed: Rows | list[tuple[bytes, int | None]] = []

@@ -37,11 +37,11 @@ class TraceStore:
     def __init__(self) -> None:
         self._file = _TemporaryFile()
         self._times, self._operations = Rows(self._file), Rows(self._file)
-        self.size = self.largest = self.misses = 0
+        self.size = self.max_value_bytes = self.misses = 0
         """The total bytes of all values, the bytes of the largest value, and the number of reads recorded as misses."""
         self.kinds: set[int] = set()
         self.kinds_with_ttl: set[int] = set()
-        self._longest_key = self._largest_size = 0
+        self._max_key_bytes = self._max_recorded_size = 0
 
     @property
     def count(self) -> int:
@@ -56,16 +56,16 @@ class TraceStore:
             self._operations.append_block(list(zip(kinds, keys, sizes, ttls, details, strict=True)))
             value_bytes = [(size or 0) + len(packed or b"") for size, packed in zip(sizes, details, strict=True)]
             self.size += sum(value_bytes)
-            self.largest = max(self.largest, *value_bytes)
+            self.max_value_bytes = max(self.max_value_bytes, *value_bytes)
             self.misses += [kind for kind, size in zip(kinds, sizes, strict=True) if size == 0].count(OpKind.READ)
             self.kinds.update(kinds)
             self.kinds_with_ttl.update(compress(kinds, ttls))
-            self._longest_key = max(self._longest_key, *map(len, keys))
-            self._largest_size = max([self._largest_size, *filter(None, sizes)])
+            self._max_key_bytes = max(self._max_key_bytes, *map(len, keys))
+            self._max_recorded_size = max([self._max_recorded_size, *filter(None, sizes)])
 
-    def longest(self) -> tuple[int, int]:
+    def max_key_and_value_size(self) -> tuple[int, int]:
         """Return the maximum key length and the maximum recorded value ``size``, in bytes."""
-        return self._longest_key, self._largest_size
+        return self._max_key_bytes, self._max_recorded_size
 
     def sort(self) -> None:
         """Sort the operations by time, but keep the file order of operations on the same key."""

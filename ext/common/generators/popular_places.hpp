@@ -44,7 +44,7 @@ class PopularPlaces {
     }
 
   private:
-    static constexpr std::uint64_t kMostPerRecord = 10;
+    static constexpr std::uint64_t kMaxSlotsPerRecord = 10;
 
     /// The number of extra slots. YCSB's zipfian distribution has one, which is needed to make the same records
     /// popular.
@@ -52,7 +52,7 @@ class PopularPlaces {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
-    /// Twice the average number of inserts, like YCSB, but at most `kMostPerRecord - 1` per loaded record.
+    /// Twice the average number of inserts, like YCSB, but at most `kMaxSlotsPerRecord - 1` per loaded record.
     [[nodiscard]] static std::uint64_t expected_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;
@@ -60,7 +60,7 @@ class PopularPlaces {
         const std::uint64_t inserts = no_end || expected >= static_cast<double>(kMaxRecords)
                                           ? kMaxRecords
                                           : static_cast<std::uint64_t>(portable::floor_to_integer(expected));
-        return std::min(inserts, (kMostPerRecord - 1) * spec.insertcount);
+        return std::min(inserts, (kMaxSlotsPerRecord - 1) * spec.insertcount);
     }
 
     std::uint64_t _at_first;

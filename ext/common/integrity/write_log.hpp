@@ -134,7 +134,7 @@ class WriteLog {
         std::mutex mutex;
         std::vector<LastWrite> records;
         std::vector<OtherWrite> others;
-        std::size_t most_others = kFewOthers;
+        std::size_t prune_threshold = kFewOthers;
     };
 
     [[nodiscard]] std::uint64_t since_origin(std::int64_t time_ns) const noexcept {
@@ -143,9 +143,9 @@ class WriteLog {
     }
 
     void add_other(Part& part, const OtherWrite& write) {
-        if (part.others.size() >= part.most_others) {
+        if (part.others.size() >= part.prune_threshold) {
             remove_old(part);
-            part.most_others = std::max(kFewOthers, 2 * part.others.size());
+            part.prune_threshold = std::max(kFewOthers, 2 * part.others.size());
         }
         part.others.push_back(write);
     }

@@ -21,11 +21,11 @@ namespace ycsbpy::pacing {
 
 /// Sample a Poisson distribution with a small mean, by inverting the cumulative distribution.
 [[nodiscard]] inline std::uint64_t small_poisson(double mean, SplitMix64& random) noexcept {
-    constexpr std::uint64_t kMost = 1000;  // never reached
+    constexpr std::uint64_t kMaxCount = 1000;  // never reached
     double chance = unit(random.next());
     double probability = portable::exp(-mean);
     std::uint64_t count = 0;
-    while (chance >= probability && count < kMost) {
+    while (chance >= probability && count < kMaxCount) {
         chance -= probability;
         ++count;
         probability *= mean / static_cast<double>(count);

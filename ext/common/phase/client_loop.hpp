@@ -178,7 +178,7 @@ class ClientLoop : public LoopThread {
     bool _told_forced = false;
 
   private:
-    static constexpr std::uint64_t kMostDropped = 10'000;  ///< late operations that a client may drop in a row
+    static constexpr std::uint64_t kMaxConsecutiveDrops = 10'000;  ///< late operations that a client may drop in a row
 
     struct Timer {
         std::int64_t at;
@@ -343,7 +343,7 @@ class ClientLoop : public LoopThread {
             if (_plan.paced && !is_stopped(now)) {
                 client.intended_ns = has_recorded_times() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
                 // Start an operation after many drops, so that the pass cannot last forever.
-                start = dropped < kMostDropped ? start_ns(head, client.intended_ns, now) : client.intended_ns;
+                start = dropped < kMaxConsecutiveDrops ? start_ns(head, client.intended_ns, now) : client.intended_ns;
                 if (start == pacing::kNever) {
                     drop_late(client, now);
                     continue;

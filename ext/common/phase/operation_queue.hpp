@@ -26,7 +26,7 @@ namespace ycsbpy::engine {
 
 struct QueueSettings {
     std::vector<std::string> fields;  ///< the workload's configured field names
-    std::size_t most_bytes = 0;       ///< the size at which the queue is full
+    std::size_t max_bytes = 0;        ///< the size at which the queue is full
     bool blind_updates = false;
     bool keeps_key_order = false;
     bool has_times = false;  ///< whether operations carry their own due times
@@ -38,7 +38,7 @@ class OperationQueue {
     enum class Taken : std::uint8_t { one, none_yet, none_left };
 
     /// The maximum number of field names beyond the configured ones.
-    static constexpr std::size_t kMostOtherFields = 4096;
+    static constexpr std::size_t kMaxExtraFields = 4096;
 
     explicit OperationQueue(QueueSettings settings)
         : _settings(std::move(settings)),
@@ -46,7 +46,7 @@ class OperationQueue {
           _outline(std::make_shared<GivenOutline>()),
           _source(OperationSource::for_given(_settings.fields, _settings.blind_updates, _outline)) {
         _outline->field_names = _settings.fields;
-        _outline->field_names.resize(_field_count + kMostOtherFields);
+        _outline->field_names.resize(_field_count + kMaxExtraFields);
     }
 
     /// The source that copies the keys and values of queued operations into requests.
@@ -93,7 +93,7 @@ class OperationQueue {
         if (std::exchange(_was_room_announced, false)) {
             _room.take();
         }
-        _wants_room = _bytes >= _settings.most_bytes;
+        _wants_room = _bytes >= _settings.max_bytes;
         return _wants_room;
     }
     [[nodiscard]] int room_fd() const noexcept { return _room.fd(); }
@@ -204,7 +204,7 @@ class OperationQueue {
 
   private:
     static constexpr std::size_t kExampleBytes = 1 << 18;
-    static constexpr std::size_t kMostExamples = 32;
+    static constexpr std::size_t kMaxExamples = 32;
 
     void find_examples(OperationBlock block) {
         Operation op;
@@ -216,7 +216,7 @@ class OperationQueue {
         while (!block.is_read()) {
             for (std::size_t rows = block.next_head().rows; rows != 0; --rows) {
                 block.next_row(op);
-                if (examples.size() < kMostExamples && std::ranges::none_of(examples, is_alike)) {
+                if (examples.size() < kMaxExamples && std::ranges::none_of(examples, is_alike)) {
                     op.given = {};
                     examples.push_back(op);
                 }
@@ -267,7 +267,7 @@ class OperationQueue {
     void drop_first_block() noexcept {
         _bytes -= _blocks.front().size();
         _blocks.pop_front();
-        if (_wants_room && _bytes <= _settings.most_bytes / 4 * 3) {
+        if (_wants_room && _bytes <= _settings.max_bytes / 4 * 3) {
             _wants_room = false;
             _was_room_announced = true;
             _room.give();

@@ -36,7 +36,7 @@ class SampleText {
           _wide(wide),
           _paced(paced),
           _with_totals(with_totals),
-          _longest(longest_line()) {}
+          _max_line_bytes(max_line_bytes()) {}
 
     [[nodiscard]] const char* header() const noexcept {
         return _wide ? "operation,timestamp_us,latency_us,response_us,outcome\n"
@@ -45,7 +45,7 @@ class SampleText {
 
     void append(std::string& text, const std::vector<Sample>& samples) {
         const std::size_t before = text.size();
-        text.resize(before + samples.size() * _longest * (_with_totals ? 2 : 1));
+        text.resize(before + samples.size() * _max_line_bytes * (_with_totals ? 2 : 1));
         char* at = text.data() + before;
         for (const Sample& sample : samples) {
             const std::size_t cell = sample.kind * _outcomes + sample.outcome;
@@ -66,7 +66,7 @@ class SampleText {
     static constexpr std::size_t kDigits = 20;  ///< maximum length of a number, with its sign
     static constexpr std::int64_t kMicroseconds = 1'000'000;
 
-    [[nodiscard]] std::size_t longest_line() const {
+    [[nodiscard]] std::size_t max_line_bytes() const {
         std::size_t longest = kTotal.size();
         for (const Name& name : _names) {
             longest = std::max(longest, name.text.size() + name.outcome.size());
@@ -125,7 +125,7 @@ class SampleText {
     bool _wide;
     bool _paced;
     bool _with_totals;
-    std::size_t _longest;
+    std::size_t _max_line_bytes;
     std::int64_t _second = -1;
     std::string _second_text;
 };

@@ -79,12 +79,12 @@ class MessageReader {
   private:
     static constexpr std::size_t kReserve = std::size_t{1} << 20;  // maximum allocated because of a prefix alone
     static constexpr std::size_t kKeep = std::size_t{16} << 20;
-    static constexpr std::size_t kMostInflated = std::size_t{1} << 30;
+    static constexpr std::size_t kMaxInflatedBytes = std::size_t{1} << 30;
 
     template <class OnMessage>
     void deliver(Bytes message, OnMessage& on_message) {
         if (_is_compressed) [[unlikely]] {
-            _error = _inflater.inflate(message, std::min<std::size_t>(_limit, kMostInflated), _inflated);
+            _error = _inflater.inflate(message, std::min<std::size_t>(_limit, kMaxInflatedBytes), _inflated);
             message = _inflated.view();
         }
         if (_error == ReadError::none) {

@@ -17,7 +17,7 @@ namespace ycsbpy::http2::huffman {
 
 inline constexpr std::size_t kSymbols = 257;
 inline constexpr std::size_t kEndOfString = 256;
-inline constexpr unsigned kLongest = 30;
+inline constexpr unsigned kMaxCodeBits = 30;
 inline constexpr unsigned kFastBits = 10;
 
 inline constexpr std::array<std::uint8_t, kSymbols> kLengths{
@@ -55,7 +55,7 @@ struct Fast {
 struct Tables {
     std::array<std::uint32_t, kSymbols> codes{};
     std::array<std::uint16_t, kSymbols> in_order{};
-    std::array<Level, kLongest + 1> levels{};
+    std::array<Level, kMaxCodeBits + 1> levels{};
     std::array<Fast, (1U << kFastBits)> fast{};
 };
 
@@ -63,7 +63,7 @@ struct Tables {
     Tables tables;
     std::uint32_t code = 0;
     std::uint32_t index = 0;
-    for (unsigned length = 1; length <= kLongest; ++length) {
+    for (unsigned length = 1; length <= kMaxCodeBits; ++length) {
         code <<= 1;
         tables.levels[length].first = code;
         tables.levels[length].index = index;
@@ -88,7 +88,7 @@ struct Tables {
 
 inline constexpr Tables kTables = make_tables();
 static_assert(kTables.codes['0'] == 0 && kTables.codes[kEndOfString] == 0x3fffffff, "appendix B");
-static_assert(kTables.levels[kLongest].end == std::uint64_t{1} << 32, "the code is complete");
+static_assert(kTables.levels[kMaxCodeBits].end == std::uint64_t{1} << 32, "the code is complete");
 
 /// The first symbol encoded in 32 bits, and the length of its code.
 struct Match {

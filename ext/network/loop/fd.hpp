@@ -33,7 +33,7 @@ class Fd {
 };
 
 /// How many files this process may have open.
-[[nodiscard]] inline std::uint64_t most_open_files() noexcept {
+[[nodiscard]] inline std::uint64_t max_open_files() noexcept {
     rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
     ::getrlimit(RLIMIT_NOFILE, &limit);
     return limit.rlim_cur;

@@ -119,7 +119,7 @@ class Session final : public servers::Session {
         http2::Buffer response;
     };
 
-    static constexpr std::uint32_t kMostRestarts = 8;  ///< per call; each member may reject the same expired token
+    static constexpr std::uint32_t kMaxRestarts = 8;  ///< per call; each member may reject the same expired token
     static constexpr std::size_t kKeptBytes = 1 << 20;
 
     /// Send the next message of a call, or end it.
@@ -171,7 +171,7 @@ class Session final : public servers::Session {
         }
         if (std::ranges::find(_old_token, status.message) != _old_token.end()) {
             _why_ending = "the login has expired";
-            if (exchange.call().redirects < kMostRestarts) {
+            if (exchange.call().redirects < kMaxRestarts) {
                 exchange.not_applied();
                 return restart(index);
             }
@@ -187,7 +187,7 @@ class Session final : public servers::Session {
 
     void restart(std::size_t index) {
         Call& call = _streams[index].exchange.call();
-        if (call.redirects++ >= kMostRestarts) {
+        if (call.redirects++ >= kMaxRestarts) {
             call.fail_unsettled("unavailable", "the server takes no calls");
             return finish(index);
         }

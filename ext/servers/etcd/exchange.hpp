@@ -32,8 +32,8 @@ struct Table {
         prefix = settings.at(0);
         end = settings.at(1);
         is_serializable = servers::number(settings.at(2)) != 0;
-        most_requests = servers::number(settings.at(3));
-        most_bytes = servers::number(settings.at(4));
+        max_requests = servers::number(settings.at(3));
+        max_bytes = servers::number(settings.at(4));
         no_such_key = settings.at(5);
     }
 
@@ -43,8 +43,8 @@ struct Table {
     std::string prefix;
     std::string end;
     bool is_serializable = false;
-    std::size_t most_requests = 0;  ///< per transaction
-    std::size_t most_bytes = 0;
+    std::size_t max_requests = 0;  ///< per transaction
+    std::size_t max_bytes = 0;
     std::string no_such_key;  ///< etcd's error message for a missing key
     servers::JsonRecord json;
     std::string key;
@@ -78,10 +78,10 @@ class Exchange {
             _writes.restart(Method::put);
             _first = _end = 0;
         }
-        const std::size_t most = std::min(_requests.size(), _first + _table.most_requests);
-        for (std::size_t bytes = 0; _end < most; ++_end) {
+        const std::size_t max_end = std::min(_requests.size(), _first + _table.max_requests);
+        for (std::size_t bytes = 0; _end < max_end; ++_end) {
             bytes += _requests.body(_end).size();
-            if (bytes > _table.most_bytes && _end > _first) {
+            if (bytes > _table.max_bytes && _end > _first) {
                 break;
             }
         }

@@ -95,11 +95,11 @@ class Commands {
         const std::size_t sequence = _bson.begin();
         _out.text(names_of(kind).statements);
         std::size_t count = 0, size = 0;
-        for (; count < std::min(records.size(), kMostStatements); ++count) {
+        for (; count < std::min(records.size(), kMaxStatements); ++count) {
             const std::string_view key = call.rows[records[count]].key;
             collect_values(kind, call, key);
             size += statement_bytes(key);
-            if (count > 0 && size > kMostBytes) {
+            if (count > 0 && size > kMaxCommandBytes) {
                 break;
             }
             statement(kind, call, key);
@@ -110,8 +110,8 @@ class Commands {
     }
 
   private:
-    static constexpr std::size_t kMostStatements = 100'000;
-    static constexpr std::size_t kMostBytes = 16 << 20;
+    static constexpr std::size_t kMaxStatements = 100'000;
+    static constexpr std::size_t kMaxCommandBytes = 16 << 20;
     static constexpr std::size_t kFrameBytes = 64, kFieldBytes = 7;
 
     struct Names {

@@ -87,7 +87,7 @@ class Reply {
         header.bytes(4);
         expect(header.little_endian(4) == request, "a reply is for another request");
         expect(header.little_endian(4) == kOpMsg, "a reply is no OP_MSG");
-        expect(size > kHeader && size <= kLargest, "a reply has an impossible size");
+        expect(size > kHeader && size <= kMaxMessageBytes, "a reply has an impossible size");
         if (bytes.size() < size) {
             return 0;
         }
@@ -112,7 +112,7 @@ class Reply {
 
   private:
     static constexpr std::size_t kHeader = 16;
-    static constexpr std::size_t kLargest = 48'000'000;
+    static constexpr std::size_t kMaxMessageBytes = 48'000'000;
     static constexpr std::uint64_t kRequiredFlags = 0xFFFF;
 
     void read_body(Elements body) {

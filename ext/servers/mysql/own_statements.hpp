@@ -23,8 +23,8 @@ namespace ycsbpy::mysql {
 
 class OwnStatements final : public sql::StatementCodec {
   public:
-    /// With `most_prepared` 0, each statement is sent as text, with its values as literals.
-    explicit OwnStatements(std::size_t most_prepared) : _prepared(most_prepared) {}
+    /// With `max_prepared` 0, each statement is sent as text, with its values as literals.
+    explicit OwnStatements(std::size_t max_prepared) : _prepared(max_prepared) {}
 
     void send(std::uint64_t id, std::string_view text) override {
         reply.clear();
@@ -50,7 +50,7 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
-        return _packets.each_message(bytes, reply.most_bytes, [this](Reader reader) { message(reader); });
+        return _packets.each_message(bytes, reply.max_bytes, [this](Reader reader) { message(reader); });
     }
 
     void leave() override { _packets.request(out, kQuit); }
@@ -62,7 +62,7 @@ class OwnStatements final : public sql::StatementCodec {
                                       kTooManyPrepared = "1461/";
     static constexpr std::uint64_t kOutParameters = 0x1000;  ///< a server status flag
     static constexpr std::uint8_t kNullText = 0xFB;
-    static constexpr std::uint64_t kMostColumns = 0xFFFF;
+    static constexpr std::uint64_t kMaxColumns = 0xFFFF;
 
     // ---- requests
 
@@ -256,8 +256,7 @@ class OwnStatements final : public sql::StatementCodec {
         reply.clear();
         _columns.clear();
         _definitions = read_length(reader);
-        expect(_definitions != 0 && _definitions <= kMostColumns && reader.empty(),
-               "a result has no number of columns");
+        expect(_definitions != 0 && _definitions <= kMaxColumns && reader.empty(), "a result has no number of columns");
         reply.columns = _definitions;
         _next = Next::columns;
     }

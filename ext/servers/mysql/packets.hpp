@@ -61,10 +61,10 @@ class Packets {
         end_request(out, start);
     }
 
-    /// Call `use(reader)` for each complete message in `bytes`, and return the bytes consumed. `longest` limits the
+    /// Call `use(reader)` for each complete message in `bytes`, and return the bytes consumed. `max_size` limits the
     /// size of a message.
     template <class Use>
-    [[nodiscard]] std::size_t each_message(std::string_view bytes, std::uint64_t longest, Use&& use) {
+    [[nodiscard]] std::size_t each_message(std::string_view bytes, std::uint64_t max_size, Use&& use) {
         Reader packets(bytes);
         while (packets.rest().size() >= kHeader) {
             Reader next = packets;
@@ -73,7 +73,7 @@ class Packets {
             if (next.rest().size() < size) {
                 break;
             }
-            packet(next.bytes(size), sequence, longest, use);
+            packet(next.bytes(size), sequence, max_size, use);
             packets = next;
         }
         return bytes.size() - packets.rest().size();
@@ -84,7 +84,7 @@ class Packets {
     static constexpr std::size_t kFullPacket = 0xFFFFFF;  ///< a message goes on after a packet of this size
 
     template <class Use>
-    void packet(std::string_view payload, std::uint8_t sequence, std::uint64_t longest, Use& use) {
+    void packet(std::string_view payload, std::uint8_t sequence, std::uint64_t max_size, Use& use) {
         // The error packet with which a server closes the connection may be out of sequence.
         const bool is_error = _long.empty() && payload.starts_with(static_cast<char>(kError));
         expect(is_error || sequence == _sequence, "packets are out of order");
@@ -92,7 +92,7 @@ class Packets {
         if (payload.size() < kFullPacket && _long.empty()) [[likely]] {
             return use(Reader(payload));
         }
-        expect(_long.size() + payload.size() <= longest, "a message is too long");
+        expect(_long.size() + payload.size() <= max_size, "a message is too long");
         _long.append(payload);
         if (payload.size() < kFullPacket) {
             use(Reader(std::exchange(_long, {})));

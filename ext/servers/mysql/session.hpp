@@ -22,7 +22,7 @@ class Session final : public sql::SqlSession {
     Session(sql::Statements& statements, const servers::Words&) : SqlSession(statements) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        return _packets.each_message(bytes, settings().longest_message, [this](Reader reader) { message(reader); });
+        return _packets.each_message(bytes, settings().max_message_bytes, [this](Reader reader) { message(reader); });
     }
 
     void leave() override { _packets.request(out, kQuit); }

@@ -18,9 +18,9 @@ using servers::Reader;
 inline constexpr std::uint64_t kNullSize = 0xFFFFFFFF;
 
 /// Call `use(type, reader)` for each whole message at the front of `bytes`, and return their size. A message must have
-/// one of the `types`, and at most `longest` bytes.
+/// one of the `types`, and at most `max_size` bytes.
 template <class Use>
-[[nodiscard]] std::size_t each_message(std::string_view bytes, std::string_view types, std::uint64_t longest,
+[[nodiscard]] std::size_t each_message(std::string_view bytes, std::string_view types, std::uint64_t max_size,
                                        Use&& use) {
     Reader messages(bytes);
     while (messages.rest().size() >= 5) {
@@ -28,7 +28,7 @@ template <class Use>
         const std::uint8_t type = next.byte();
         const std::uint64_t size = next.big_endian(4);
         expect(types.find(static_cast<char>(type)) != types.npos, "a message has an unknown type");
-        expect(size >= 4 && size <= longest, "a message has an impossible length");
+        expect(size >= 4 && size <= max_size, "a message has an impossible length");
         if (next.rest().size() < size - 4) {
             break;
         }

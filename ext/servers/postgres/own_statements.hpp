@@ -23,9 +23,8 @@ namespace ycsbpy::postgres {
 
 class OwnStatements final : public sql::StatementCodec {
   public:
-    /// `prefix` starts each statement name. If `most_prepared` is 0, the SQL text is sent with every call.
-    OwnStatements(std::string prefix, std::size_t most_prepared)
-        : _prefix(std::move(prefix)), _prepared(most_prepared) {}
+    /// `prefix` starts each statement name. If `max_prepared` is 0, the SQL text is sent with every call.
+    OwnStatements(std::string prefix, std::size_t max_prepared) : _prefix(std::move(prefix)), _prepared(max_prepared) {}
 
     /// Write the request for a statement. `id` 0 selects a simple query, whose only parameter, if any, is COPY data.
     void send(std::uint64_t id, std::string_view text) override {
@@ -75,7 +74,7 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
-        return each_message(bytes, "2DCZTn13IENSAGHt", kLongestMessage,
+        return each_message(bytes, "2DCZTn13IENSAGHt", kMaxMessageBytes,
                             [this](std::uint8_t type, Reader reader) { message(type, reader); });
     }
 
@@ -106,7 +105,7 @@ class OwnStatements final : public sql::StatementCodec {
         kNumeric = 1700,
     };
 
-    static constexpr std::uint64_t kLongestMessage = 0x7FFFFFFF;
+    static constexpr std::uint64_t kMaxMessageBytes = 0x7FFFFFFF;
 
     // ---- requests
 

@@ -21,7 +21,7 @@ class Session final : public sql::SqlSession {
     Session(sql::Statements& statements, const servers::Words& login) : SqlSession(statements), _prefix(login.at(0)) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        return each_message(bytes, kTypes, settings().longest_message,
+        return each_message(bytes, kTypes, settings().max_message_bytes,
                             [this](std::uint8_t type, Reader reader) { message(type, reader); });
     }
 
@@ -76,7 +76,7 @@ class Session final : public sql::SqlSession {
     }
 
     [[nodiscard]] std::string_view prefix() const noexcept {
-        return settings().most_prepared == 0 ? std::string_view() : _prefix;
+        return settings().max_prepared == 0 ? std::string_view() : _prefix;
     }
 
     void all_binary() {
@@ -117,7 +117,7 @@ class Session final : public sql::SqlSession {
     }
 
     void parsed() {
-        if (settings().most_prepared != 0) {
+        if (settings().max_prepared != 0) {
             _prepared.push_back({statement().id, _handle});
         }
         if (!has_call()) {

@@ -28,8 +28,8 @@ class HashSession final : public Session {
   public:
     static constexpr std::uint64_t kCarefulUpdates = 1000;
     static constexpr std::int64_t kUndoNs = 200'000'000;
-    static constexpr std::uint8_t kMostUndos = 3;
-    static constexpr std::size_t kMostDoubted = 10'000;
+    static constexpr std::uint8_t kMaxUndos = 3;
+    static constexpr std::size_t kMaxRecheckRecords = 10'000;
 
     HashSession(Common& common, std::uint32_t pool, HashTable& table)
         : Session(common, pool),
@@ -210,13 +210,13 @@ class HashSession final : public Session {
     void was_updated(Sent sent, bool are_all_new, std::int64_t now_ns) {
         bool may_be_missing = are_all_new || follows_an_undo(*sent.call, *sent.row);
         if (sent.undos != 0) {
-            may_be_missing = are_all_new && sent.undos < kMostUndos && !_table.has_partial_records;
+            may_be_missing = are_all_new && sent.undos < kMaxUndos && !_table.has_partial_records;
         }
         if (!may_be_missing) [[likely]] {
             return sent.call->done(*sent.row);
         }
         _table.careful_updates = kCarefulUpdates;
-        if (_table.doubted_until.size() > kMostDoubted) {
+        if (_table.doubted_until.size() > kMaxRecheckRecords) {
             _table.doubted_until.clear();
         }
         _table.doubted_until[sent.row->op->record] = now_ns + kUndoNs;

@@ -22,7 +22,7 @@ class OwnReplies {
     static constexpr std::size_t kBytesOfValue = 32;
 
     /// The size limit for all values between two calls of `begin_result`.
-    std::size_t most_bytes = 0;
+    std::size_t max_bytes = 0;
 
     // -- the most recently parsed value
     Reply::Kind kind = Reply::Kind::nil;
@@ -43,7 +43,7 @@ class OwnReplies {
             return false;
         }
         _bytes += kBytesOfValue + text.size();
-        if (_bytes > most_bytes) {
+        if (_bytes > max_bytes) {
             throw std::overflow_error("a result is too large");
         }
         place_in_arrays();
@@ -51,7 +51,7 @@ class OwnReplies {
     }
 
   private:
-    static constexpr std::size_t kLongestNumberLine = sizeof ":-9223372036854775808\r\n" - 1;
+    static constexpr std::size_t kMaxNumberLineBytes = sizeof ":-9223372036854775808\r\n" - 1;
 
     bool take_text(std::string_view& bytes) {
         if (!_flat.take(bytes)) {
@@ -63,9 +63,9 @@ class OwnReplies {
     }
 
     bool take_number(std::string_view& bytes) {
-        const std::size_t end = bytes.substr(0, kLongestNumberLine).find("\r\n");
+        const std::size_t end = bytes.substr(0, kMaxNumberLineBytes).find("\r\n");
         if (end == std::string_view::npos) {
-            expect(bytes.size() < kLongestNumberLine, "a number is too long");
+            expect(bytes.size() < kMaxNumberLineBytes, "a number is too long");
             return false;
         }
         const auto [last, problem] = std::from_chars(bytes.data() + 1, bytes.data() + end, number);

@@ -56,9 +56,9 @@ class Reply {
         return true;
     }
 
-    /// Return an integer reply. Throws `BadReply` unless it is between 0 and `most`.
-    [[nodiscard]] std::size_t count(std::size_t most) const {
-        expect(kind == Kind::integer && _number >= 0 && static_cast<std::size_t>(_number) <= most,
+    /// Return an integer reply. Throws `BadReply` unless it is between 0 and `maximum`.
+    [[nodiscard]] std::size_t count(std::size_t maximum) const {
+        expect(kind == Kind::integer && _number >= 0 && static_cast<std::size_t>(_number) <= maximum,
                "it is not a possible count");
         return static_cast<std::size_t>(_number);
     }
@@ -66,8 +66,8 @@ class Reply {
     [[nodiscard]] bool is_ok() const noexcept { return kind == Kind::status && text == "OK"; }
 
   private:
-    static constexpr std::size_t kLongestLine = 64 * 1024;
-    static constexpr std::int64_t kLargestNumber = std::int64_t{1} << 32;
+    static constexpr std::size_t kMaxLineBytes = 64 * 1024;
+    static constexpr std::int64_t kMaxNumber = std::int64_t{1} << 32;
 
     bool take_value() {
         kind = static_cast<Kind>(_left.front());
@@ -91,9 +91,9 @@ class Reply {
     }
 
     bool take_line() {
-        const std::size_t end = _left.substr(0, kLongestLine).find("\r\n");
+        const std::size_t end = _left.substr(0, kMaxLineBytes).find("\r\n");
         if (end == std::string_view::npos) {
-            expect(_left.size() < kLongestLine, "a line is too long");
+            expect(_left.size() < kMaxLineBytes, "a line is too long");
             return false;
         }
         text = _left.substr(1, end - 1);
@@ -114,7 +114,7 @@ class Reply {
             return false;
         }
         expect(end > first && _left[end + 1] == '\n', "a number is wrong");
-        expect(is_negative ? _number == 1 : _number <= kLargestNumber, "a number is out of range");
+        expect(is_negative ? _number == 1 : _number <= kMaxNumber, "a number is out of range");
         _number = is_negative ? -1 : _number;
         _left.remove_prefix(end + 2);
         return true;

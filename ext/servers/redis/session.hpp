@@ -29,7 +29,7 @@ struct Common {
           is_hash(servers::number(settings.at(1)) != 0),
           is_shared(servers::number(settings.at(2)) != 0),
           is_cluster(servers::number(settings.at(3)) != 0),
-          most_redirects(servers::number(settings.at(4))) {
+          max_redirects(servers::number(settings.at(4))) {
         slots.set(settings, 5);
     }
 
@@ -41,7 +41,7 @@ struct Common {
     const bool is_hash;
     const bool is_shared;
     const bool is_cluster;
-    const std::uint64_t most_redirects;
+    const std::uint64_t max_redirects;
     Slots slots;
     Reply reply;
 
@@ -173,7 +173,7 @@ class Session : public servers::Session {
         if (sent.has_names && sent.step == Step::insert) {
             forget_next();
         }
-        if (_common.is_cluster && call.rows.size() == 1 && call.redirects < _common.most_redirects) {
+        if (_common.is_cluster && call.rows.size() == 1 && call.redirects < _common.max_redirects) {
             const auto pool = _common.slots.redirect(_common.context, reply.text, _common.stored_key(*sent.row), _pool);
             if (pool != servers::kNoPool) {
                 ++call.redirects;

@@ -38,7 +38,7 @@ struct Parameter {
     return std::abs(number) < 0x1p63 && number == std::trunc(number);
 }
 
-/// Thrown if a reply exceeds `Reply::most_bytes`. The connection is unusable afterwards.
+/// Thrown if a reply exceeds `Reply::max_bytes`. The connection is unusable afterwards.
 struct TooLarge : std::overflow_error {
     TooLarge() : std::overflow_error("a result is too large") {}
 };
@@ -56,7 +56,7 @@ class Reply {
         };
     };
 
-    std::size_t most_bytes = 0;
+    std::size_t max_bytes = 0;
     bool is_complete = false;
     bool is_in_transaction = false;  ///< unchanged after a MySQL error, which has no status flags
     bool has_run = false;            ///< false if the server rejected the statement before executing it
@@ -113,7 +113,7 @@ class Reply {
     [[nodiscard]] std::size_t size() const noexcept { return _data.size() + (cells.size() + rows) * sizeof(Cell); }
 
     void check_size(std::size_t more) const {
-        if (size() + more > most_bytes) {
+        if (size() + more > max_bytes) {
             throw TooLarge();
         }
     }
@@ -138,13 +138,13 @@ class PreparedStatements {
         std::string types{};  ///< for MySQL, the `Type` that each parameter has had
     };
 
-    explicit PreparedStatements(std::size_t most) : _most(most) {}
+    explicit PreparedStatements(std::size_t maximum) : _capacity(maximum) {}
 
-    [[nodiscard]] bool is_off() const noexcept { return _most == 0; }
+    [[nodiscard]] bool is_off() const noexcept { return _capacity == 0; }
     [[nodiscard]] bool empty() const noexcept { return _by_key.empty(); }
 
     [[nodiscard]] bool has_room(std::size_t text_bytes) const noexcept {
-        return _by_key.size() < _most && _text_bytes + text_bytes <= kMostTextBytes;
+        return _by_key.size() < _capacity && _text_bytes + text_bytes <= kMaxTextBytes;
     }
 
     /// Find a statement, and mark it as most recently used.
@@ -167,7 +167,7 @@ class PreparedStatements {
     }
 
     /// Reduce the capacity to half the current number of statements.
-    void halve() noexcept { _most = std::max<std::size_t>(_by_key.size() / 2, 1); }
+    void halve() noexcept { _capacity = std::max<std::size_t>(_by_key.size() / 2, 1); }
 
     void add(const std::string& key, Entry entry) {
         if (!is_off() && !_by_key.contains(key)) {
@@ -191,9 +191,9 @@ class PreparedStatements {
         Entry entry;
     };
 
-    static constexpr std::size_t kMostTextBytes = 2 << 20;
+    static constexpr std::size_t kMaxTextBytes = 2 << 20;
 
-    std::size_t _most;
+    std::size_t _capacity;
     std::size_t _text_bytes = 0;
     std::list<Prepared> _idlest_first;
     std::unordered_map<std::string, std::list<Prepared>::iterator> _by_key;

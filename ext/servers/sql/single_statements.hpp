@@ -29,7 +29,7 @@ namespace ycsbpy::sql {
 class SingleStatements final : public servers::Codec {
   public:
     using MakeProtocol =
-        std::function<std::unique_ptr<StatementCodec>(const servers::Words& login, std::size_t most_prepared)>;
+        std::function<std::unique_ptr<StatementCodec>(const servers::Words& login, std::size_t max_prepared)>;
 
     SingleStatements(servers::Context& context, MakeProtocol make_protocol)
         : _context(context),
@@ -45,7 +45,7 @@ class SingleStatements final : public servers::Codec {
     /// Create a session. The last item of `login` selects whether it prepares all statements before its first call.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
         const bool prepares_ahead = servers::number(login.back()) != 0;
-        return std::make_unique<Session>(*this, _make_protocol(login, _settings.most_prepared), prepares_ahead);
+        return std::make_unique<Session>(*this, _make_protocol(login, _settings.max_prepared), prepares_ahead);
     }
 
     void call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
@@ -83,15 +83,15 @@ class SingleStatements final : public servers::Codec {
 
     struct Settings {
         explicit Settings(const servers::Words& words)
-            : most_prepared(servers::number(words.at(0))),
-              most_result_bytes(servers::number(words.at(1))),
+            : max_prepared(servers::number(words.at(0))),
+              max_result_bytes(servers::number(words.at(1))),
               error_without_rows(words.at(2)),
               detail_without_rows(words.at(3)),
               max_retries(servers::number(words.at(4))),
               retry_limit_ns(servers::number(words.at(5))) {}
 
-        std::size_t most_prepared;
-        std::size_t most_result_bytes;
+        std::size_t max_prepared;
+        std::size_t max_result_bytes;
         std::string error_without_rows;  ///< empty if an operation may find no row
         std::string detail_without_rows;
         std::size_t max_retries;
@@ -108,7 +108,7 @@ class SingleStatements final : public servers::Codec {
       public:
         Session(SingleStatements& codec, std::unique_ptr<StatementCodec> protocol, bool prepares_ahead)
             : _codec(codec), _protocol(std::move(protocol)) {
-            _protocol->reply.most_bytes = codec._settings.most_result_bytes;
+            _protocol->reply.max_bytes = codec._settings.max_result_bytes;
             if (prepares_ahead) {
                 prepare_next();
             }

@@ -48,7 +48,7 @@ class SqlSession : public servers::Session {
     void prepare_next() {
         const auto& usual = _statements.usual();
         _statement = nullptr;
-        if (_prepared.size() < std::min(usual.size(), settings().most_prepared)) {
+        if (_prepared.size() < std::min(usual.size(), settings().max_prepared)) {
             _statement = usual[_prepared.size()];
             prepare();
         }
@@ -79,7 +79,7 @@ class SqlSession : public servers::Session {
 
     /// If the cache is full, evict and return the oldest statement. The caller must close it on the server.
     [[nodiscard]] std::optional<Prepared> make_room() {
-        if (_prepared.empty() || _prepared.size() < settings().most_prepared) {
+        if (_prepared.empty() || _prepared.size() < settings().max_prepared) {
             return std::nullopt;
         }
         const Prepared oldest = _prepared.front();
@@ -210,11 +210,11 @@ class SqlSession : public servers::Session {
             _statement = nullptr;
             return end(*std::exchange(_call, nullptr));
         }
-        std::size_t most = settings().most_keys;
+        std::size_t maximum = settings().max_keys;
         if (_call->verb == Verb::insert || _call->verb == Verb::update) {
-            most = _call->verb == Verb::insert ? settings().most_inserts : 1;
+            maximum = _call->verb == Verb::insert ? settings().max_insert_rows : 1;
         }
-        _part = {first, std::min(left, most)};
+        _part = {first, std::min(left, maximum)};
         _rows = 0;
         if (_call->verb == Verb::insert) {
             choose_inserts();

@@ -35,17 +35,17 @@ struct Settings {
     explicit Settings(const servers::Words& words)
         : is_load(servers::number(words.at(0)) != 0),
           is_batch(servers::number(words.at(1)) != 0),
-          most_keys(servers::number(words.at(2))),
-          most_inserts(servers::number(words.at(3))),
-          most_prepared(servers::number(words.at(4))),
-          longest_message(servers::number(words.at(5))) {}
+          max_keys(servers::number(words.at(2))),
+          max_insert_rows(servers::number(words.at(3))),
+          max_prepared(servers::number(words.at(4))),
+          max_message_bytes(servers::number(words.at(5))) {}
 
     bool is_load;
     bool is_batch;
-    std::size_t most_keys;      ///< per read or delete
-    std::size_t most_inserts;   ///< rows per insert
-    std::size_t most_prepared;  ///< per connection; 0 disables the cache, as behind a pooler
-    std::size_t longest_message;
+    std::size_t max_keys;         ///< per read or delete
+    std::size_t max_insert_rows;  ///< rows per insert
+    std::size_t max_prepared;     ///< per connection; 0 disables the cache, as behind a pooler
+    std::size_t max_message_bytes;
 };
 
 class Statements {
@@ -106,15 +106,15 @@ class Statements {
         if (const auto known = _known.find(_key); known != _known.end()) [[likely]] {
             return known->second;
         }
-        if (_known.size() >= kMostKnown) {
+        if (_known.size() >= kMaxCachedStatements) {
             _known.clear();
         }
         return _known[_key] = asked(verb, rows, fields);
     }
 
   private:
-    static constexpr std::size_t kMostKnown = 4096;
-    static constexpr std::size_t kMostUsualFields = 16;
+    static constexpr std::size_t kMaxCachedStatements = 4096;
+    static constexpr std::size_t kMaxPreparedFields = 16;
 
     /// Set `fields` to the union of the fields that the rows read.
     void choose_for_query(std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
@@ -199,7 +199,7 @@ class Statements {
         const std::size_t count = _context.fields().size();
         if (is_needed && (has_all_fields || count == 1)) {
             _usual.push_back(get(verb, 1, {}));
-        } else if (is_needed && count <= kMostUsualFields) {
+        } else if (is_needed && count <= kMaxPreparedFields) {
             for (std::uint32_t field = 0; field < count; ++field) {
                 _usual.push_back(get(verb, 1, {&field, 1}));
             }

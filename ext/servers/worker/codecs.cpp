@@ -23,13 +23,13 @@ std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
         return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
     }
     if (name == "mysql statements") {
-        return std::make_unique<sql::SingleStatements>(context, [](const Words&, std::size_t most_prepared) {
-            return std::make_unique<mysql::OwnStatements>(most_prepared);
+        return std::make_unique<sql::SingleStatements>(context, [](const Words&, std::size_t max_prepared) {
+            return std::make_unique<mysql::OwnStatements>(max_prepared);
         });
     }
     if (name == "postgres statements") {
-        return std::make_unique<sql::SingleStatements>(context, [](const Words& login, std::size_t most_prepared) {
-            return std::make_unique<postgres::OwnStatements>(login.at(0), most_prepared);
+        return std::make_unique<sql::SingleStatements>(context, [](const Words& login, std::size_t max_prepared) {
+            return std::make_unique<postgres::OwnStatements>(login.at(0), max_prepared);
         });
     }
     if (name == "redis") {

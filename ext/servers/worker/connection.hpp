@@ -24,8 +24,8 @@ namespace ycsbpy::servers {
 
 class Connection {
   public:
-    Connection(loop::Wire wire, std::unique_ptr<Session> session, std::uint64_t longest_message)
-        : _wire(std::move(wire)), _session(std::move(session)), _longest_message(longest_message) {}
+    Connection(loop::Wire wire, std::unique_ptr<Session> session, std::uint64_t max_message_bytes)
+        : _wire(std::move(wire)), _session(std::move(session)), _longest_message(max_message_bytes) {}
 
     [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }

@@ -49,14 +49,14 @@ class Context {
     /// Classify a server error. Python's result is cached by `code`, so it must depend on nothing else. The reference
     /// is valid until the next call.
     [[nodiscard]] const Meaning& meaning(std::string_view code, std::string_view message) {
-        code = code.substr(0, kLongestText);
+        code = code.substr(0, kMaxErrorTextBytes);
         if (const auto known = _meanings.find(code); known != _meanings.end()) {
             return known->second;
         }
-        if (_meanings.size() >= kMostMeanings) {
+        if (_meanings.size() >= kMaxCachedErrors) {
             _meanings.clear();
         }
-        const Words answer = ask({"error", std::string(code), std::string(message.substr(0, kLongestText))});
+        const Words answer = ask({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
         return _meanings[std::string(code)] = {answer.at(0), answer.at(1), static_cast<Outcome>(number(answer.at(2))),
                                                static_cast<After>(number(answer.at(3)))};
     }
@@ -68,8 +68,8 @@ class Context {
     }
 
   private:
-    static constexpr std::size_t kLongestText = 1000;
-    static constexpr std::size_t kMostMeanings = 1000;
+    static constexpr std::size_t kMaxErrorTextBytes = 1000;
+    static constexpr std::size_t kMaxCachedErrors = 1000;
 
     const OperationSource& _source;
     engine::Violations& _violations;

@@ -27,7 +27,7 @@ namespace ycsbpy::servers {
 
 struct ServerPlan : engine::PhasePlan {
     std::string codec;
-    std::uint64_t longest_message = std::uint64_t{1} << 30;  ///< the limit for buffering an incomplete reply
+    std::uint64_t max_message_bytes = std::uint64_t{1} << 30;  ///< the limit for buffering an incomplete reply
 };
 
 /// Create a TLS context. Throws std::runtime_error if a file is invalid, or if the engine was built without TLS.

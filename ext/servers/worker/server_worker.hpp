@@ -81,7 +81,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     static constexpr std::int64_t kTickNs = 250'000'000;
     static constexpr std::int64_t kQuestionPauseNs = 50'000'000;
     static constexpr std::size_t kRoom = 256 * 1024;
-    static constexpr std::size_t kMostAtOnce = 100'000;  ///< bounds a pass in which calls fail without I/O
+    static constexpr std::size_t kMaxMatchesPerPass = 100'000;  ///< bounds a pass in which calls fail without I/O
     static constexpr int kBlockingReadUs = 10'000;
     static constexpr std::int64_t kMaxBlockedNs = 20'000'000;  ///< `kBlockingReadUs` plus one kernel timer tick
 
@@ -195,7 +195,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const std::uint32_t id = _unused_ids.back();
         _unused_ids.pop_back();
         _connections[id] =
-            std::make_unique<Connection>(std::move(arrival.wire), _codec->open(arrival.login), _plan.longest_message);
+            std::make_unique<Connection>(std::move(arrival.wire), _codec->open(arrival.login), _plan.max_message_bytes);
         Connection& connection = *_connections[id];
         connection.id = id;
         connection.opening_ns = loop::now_ns();
@@ -376,7 +376,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Assign free connections to waiting calls. Does nothing inside `use` or `close`, whose callers run it afterwards.
     void match() {
-        for (std::size_t steps = 0; !_is_busy && !_matchable.empty() && steps < kMostAtOnce; ++steps) {
+        for (std::size_t steps = 0; !_is_busy && !_matchable.empty() && steps < kMaxMatchesPerPass; ++steps) {
             Pool& pool = _pools[_matchable.back()];
             if (pool.free.empty() || pool.waiting.empty()) {
                 pool.is_matchable = false;

@@ -13,7 +13,8 @@ enum class Pause : std::uint8_t {
     busy,    ///< 100 ms … 10 s: the store is overloaded
 };
 
-inline constexpr std::uint64_t kLongestNamedMs = 3'600'000;  ///< an hour, longer than the timeout of any operation
+inline constexpr std::uint64_t kMaxSuggestedBackoffMs =
+    3'600'000;  ///< an hour, longer than the timeout of any operation
 
 /// The pause before attempt `number` (from 1). Half of it is random, so that clients that failed together do not retry
 /// together. `chance` is a random number.
@@ -32,7 +33,7 @@ inline constexpr std::uint64_t kLongestNamedMs = 3'600'000;  ///< an hour, longe
     if (named_ms == 0) {
         return pause_ns(Pause::busy, number, chance);
     }
-    const auto named = static_cast<std::int64_t>(std::min(named_ms, kLongestNamedMs)) * 1'000'000;
+    const auto named = static_cast<std::int64_t>(std::min(named_ms, kMaxSuggestedBackoffMs)) * 1'000'000;
     const auto more = static_cast<std::int64_t>(chance % (static_cast<std::uint64_t>(named) / 2 + 1));
     return std::max(named + more, pause_ns(Pause::region, number, chance));
 }

@@ -22,8 +22,8 @@ class CommonStart {
 
     /// The common prefix of all keys from `first` to `last`, limited to the size of `_bytes`.
     CommonStart(std::string_view first, std::string_view last) {
-        const std::size_t most = std::min({first.size(), last.size(), _bytes.size()});
-        while (_size < most && first[_size] == last[_size]) {
+        const std::size_t max_size = std::min({first.size(), last.size(), _bytes.size()});
+        while (_size < max_size && first[_size] == last[_size]) {
             _bytes[_size] = first[_size];
             ++_size;
         }

@@ -1,9 +1,9 @@
 // A cache of Regions, their leaders, and the addresses of stores. All threads share one map.
 //
-// Regions are sorted by start key, do not overlap, and are stored in leaves of up to `RegionLeaf::kMost`. Published
-// data is immutable: a writer copies the leaves that change and publishes a new snapshot, which shares the other leaves
-// with the previous one. Each thread reads its own reference to a snapshot without locks, and fetches the latest
-// snapshot when the version has changed (`RegionReader`).
+// Regions are sorted by start key, do not overlap, and are stored in leaves of up to `RegionLeaf::kMaxRegions`.
+// Published data is immutable: a writer copies the leaves that change and publishes a new snapshot, which shares the
+// other leaves with the previous one. Each thread reads its own reference to a snapshot without locks, and fetches the
+// latest snapshot when the version has changed (`RegionReader`).
 //
 // A Region stays cached until PD or a store reports a newer one, or a store reports that it does not have the Region
 // (`forget`). An unreachable store does not invalidate its Regions.
@@ -92,7 +92,7 @@ static_assert(offsetof(CachedRegion, text) == 64);
 /// A sorted, non-empty block of Regions, with their keys and contexts.
 class RegionLeaf {
   public:
-    static constexpr std::size_t kMost = 64;
+    static constexpr std::size_t kMaxRegions = 64;
 
     explicit RegionLeaf(std::span<const CachedRegion> regions)
         : _common(regions[regions.size() > 1 ? 1 : 0].start(), regions.back().start()),
@@ -128,7 +128,7 @@ class RegionLeaf {
     /// Prefetch the data that `place_of` reads.
     void prefetch() const noexcept {
         __builtin_prefetch(this);
-        for (std::size_t i = 0; i < kMost; i += 64 / sizeof _heads[0]) {
+        for (std::size_t i = 0; i < kMaxRegions; i += 64 / sizeof _heads[0]) {
             __builtin_prefetch(&_heads[i]);
         }
     }
@@ -136,7 +136,7 @@ class RegionLeaf {
   private:
     CommonStart _common;  ///< common prefix of all start keys but the first, which is often empty
     std::vector<CachedRegion> _regions;
-    alignas(64) std::array<std::uint64_t, kMost> _heads{};
+    alignas(64) std::array<std::uint64_t, kMaxRegions> _heads{};
     std::unique_ptr<char[]> _texts;
 };
 
@@ -519,7 +519,7 @@ class RegionMap {
     /// Publish a snapshot in which these Regions replace the leaves from `first` to `behind` (exclusive).
     void replace(std::size_t first, std::size_t behind, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
-        const std::size_t pieces = (regions.size() + RegionLeaf::kMost - 1) / RegionLeaf::kMost;
+        const std::size_t pieces = (regions.size() + RegionLeaf::kMaxRegions - 1) / RegionLeaf::kMaxRegions;
         RegionSnapshot::Leaves leaves;
         leaves.reserve(present.size() + first - behind + pieces);
         leaves.assign(present.begin(), present.begin() + static_cast<std::ptrdiff_t>(first));

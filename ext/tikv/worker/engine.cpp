@@ -43,7 +43,7 @@ struct Engine::Parts {
         const std::uint64_t enough = p.clients * p.batch_size / (p.clients_per_store * stores);
         p.threads = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(enough, 1, p.threads));
         // Half of the files that may be open are left for other purposes, and for stores that are added.
-        const std::uint64_t sockets = std::max<std::uint64_t>(1, loop::most_open_files() / 2 / stores);
+        const std::uint64_t sockets = std::max<std::uint64_t>(1, loop::max_open_files() / 2 / stores);
         p.threads = static_cast<std::uint32_t>(std::min<std::uint64_t>(p.threads, sockets));
         if (p.connections == 0) {  // one gRPC thread of a store serves a whole connection, so many clients need several
             p.connections = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(p.clients / (8 * stores), 1, 16));

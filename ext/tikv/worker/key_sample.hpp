@@ -42,10 +42,10 @@ class KeySample {
     [[nodiscard]] std::vector<SentKey> take() noexcept { return std::move(_keys); }
 
   private:
-    static constexpr std::size_t kMost = 256;
+    static constexpr std::size_t kMaxSamples = 256;
 
     void thin_out(std::uint64_t one_in) {
-        for (; _keys.size() > kMost || _one_in < one_in; _one_in *= 2) {
+        for (; _keys.size() > kMaxSamples || _one_in < one_in; _one_in *= 2) {
             std::erase_if(_keys, [this](const SentKey&) { return _rng.next() % 2 == 0; });
         }
     }

@@ -53,7 +53,7 @@ class StoreContacts {
         contact.detail = detail;
         if (at - contact.received_ns >= kLongNs) {
             _unreachable_stores += std::exchange(contact.is_unreachable, true) ? 0 : 1;
-            contact.retry_ns = at + std::min(kLongestPauseNs, kShortestPauseNs << std::min(contact.failures++, 10U));
+            contact.retry_ns = at + std::min(kMaxBackoffNs, kShortestPauseNs << std::min(contact.failures++, 10U));
         }
     }
 
@@ -128,7 +128,7 @@ class StoreContacts {
   private:
     static constexpr std::int64_t kLongNs = 1'000'000'000;
     static constexpr std::int64_t kShortestPauseNs = 50'000'000;
-    static constexpr std::int64_t kLongestPauseNs = 500'000'000;
+    static constexpr std::int64_t kMaxBackoffNs = 500'000'000;
 
     struct Contact {
         std::string address;
@@ -149,9 +149,9 @@ class StoreContacts {
         }
     };
 
-    /// Subtract up to `most` from a count, and return the amount subtracted.
-    static std::uint64_t take(std::uint64_t& count, std::uint64_t most) noexcept {
-        const std::uint64_t taken = std::min(count, most);
+    /// Subtract up to `limit` from a count, and return the amount subtracted.
+    static std::uint64_t take(std::uint64_t& count, std::uint64_t limit) noexcept {
+        const std::uint64_t taken = std::min(count, limit);
         count -= taken;
         return taken;
     }

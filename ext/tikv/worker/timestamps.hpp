@@ -112,7 +112,7 @@ class Timestamps {
 
   private:
     static constexpr std::uint64_t kPd = 0;  ///< placeholder for a store id in the connection pool
-    static constexpr std::size_t kMost = 10'000;
+    static constexpr std::size_t kMaxPerRequest = 10'000;
     static constexpr std::int64_t kLateNs = 1'000'000'000;      ///< wait before PD's leader is looked up again
     static constexpr std::int64_t kPatienceNs = 3'000'000'000;  ///< wait before the request is retried
 
@@ -131,7 +131,7 @@ class Timestamps {
             return;
         }
         const auto first = _waiting.begin();
-        const auto last = first + static_cast<std::ptrdiff_t>(std::min(_waiting.size(), kMost));
+        const auto last = first + static_cast<std::ptrdiff_t>(std::min(_waiting.size(), kMaxPerRequest));
         _asked.assign(first, last);
         _waiting.erase(first, last);
         _asked_ns = now;

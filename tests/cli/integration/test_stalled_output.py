@@ -112,7 +112,7 @@ def test_only_the_newest_lines_wait(
     messages = tmp_path / "stderr"
     os.set_blocking(full[1].fileno(), False)  # other programs that write to the same pipe can do this
     with full[1], open(full[1].fileno(), "w", closefd=False) as stdout, messages.open("w") as stderr:
-        monkeypatch.setattr(output, "MOST_WAITING", 3)
+        monkeypatch.setattr(output, "MAX_QUEUED_WRITES", 3)
         monkeypatch.setattr(sys, "stdout", stdout)
         monkeypatch.setattr(sys, "stderr", stderr)
         output.install()

@@ -33,7 +33,7 @@ class Scripted(Leftover):
 @pytest.fixture(autouse=True)
 def no_pauses(monkeypatch):
     monkeypatch.setattr(cancellations, "_FIRST_PAUSE_S", 0)
-    monkeypatch.setattr(cancellations, "_LONGEST_PAUSE_S", 0)
+    monkeypatch.setattr(cancellations, "_MAX_BACKOFF_S", 0)
 
 
 def finish(*leftovers):

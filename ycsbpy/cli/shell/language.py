@@ -29,7 +29,7 @@ __all__ = [
     "words",
 ]
 
-MOST_RECORDS = 1_000_000
+MAX_SCAN_RECORDS = 1_000_000
 """The maximum number of records per scan, because the whole result is held in memory."""
 
 _BLANKS = " \t\r\n"
@@ -74,12 +74,12 @@ Command = Call | Table | Help | Quit
 
 @dataclass(frozen=True, slots=True)
 class Syntax:
-    """The syntax and summary of a command. ``least`` and ``most`` limit the number of its arguments."""
+    """The syntax and summary of a command. ``least`` and ``max_args`` limit the number of its arguments."""
 
     usage: str
     summary: str
     least: int
-    most: int | None
+    max_args: int | None
     make: Callable[[Sequence[bytes]], Command]
 
 
@@ -95,7 +95,7 @@ def parse(line: str) -> Command | None:
     if syntax is None:
         raise UsageError(f'unknown command "{name}"{did_you_mean(name, COMMANDS)}')
     given = line_words[1:]
-    if len(given) < syntax.least or (syntax.most is not None and len(given) > syntax.most):
+    if len(given) < syntax.least or (syntax.max_args is not None and len(given) > syntax.max_args):
         raise UsageError(f"write {syntax.usage}")
     return syntax.make(given)
 
@@ -189,8 +189,8 @@ def _fields(given: Sequence[bytes]) -> tuple[str, ...] | None:
 
 def _count(word: bytes) -> int:
     text = shown(word)
-    if not (_NUMBER.fullmatch(text) and 1 <= int(text) <= MOST_RECORDS):
-        raise UsageError(f"the number of records must be from 1 to {MOST_RECORDS:,}, not {text[:40]!r}")
+    if not (_NUMBER.fullmatch(text) and 1 <= int(text) <= MAX_SCAN_RECORDS):
+        raise UsageError(f"the number of records must be from 1 to {MAX_SCAN_RECORDS:,}, not {text[:40]!r}")
     return int(text)
 
 

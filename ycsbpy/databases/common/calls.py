@@ -37,7 +37,7 @@ T = TypeVar("T")
 READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
 """The outcome of a read and of a write whose response is lost."""
 
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
+_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _WrongServerError(ClusterError):
@@ -55,7 +55,7 @@ async def take_connection(connections: Connections[C], seconds: float) -> C:
                 except ClusterError as error:
                     reason = str(error)
                 await asyncio.sleep(pause)
-                pause = min(2 * pause, _LONGEST_PAUSE_S)
+                pause = min(2 * pause, _MAX_BACKOFF_S)
     raise ClusterError(reason)
 
 
@@ -180,7 +180,7 @@ class Calls:
             except ClusterError as error:
                 self._why_unconnected[connections] = str(error)
                 await asyncio.sleep(pause)
-                pause = min(2 * pause, _LONGEST_PAUSE_S)
+                pause = min(2 * pause, _MAX_BACKOFF_S)
             else:
                 self._why_unconnected.pop(connections, None)
                 if task.cancelling() == cancellations:

@@ -25,11 +25,11 @@ __all__ = ["Cancellations", "CannotCancelError", "Leftover", "duplicate_socket"]
 
 _AT_ONCE = 8
 """The maximum number of concurrent cancel attempts per server."""
-_MOST_ATTEMPTS = 20
+_MAX_ATTEMPTS = 20
 """The maximum number of consecutive cancel attempts that reach a server while no abandoned call ends. Behind a load
 balancer, some attempts reach the wrong server."""
 _ATTEMPT_S = 5.0
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.05, 0.5
+_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.05, 0.5
 _HURRY_S = 0.005
 _PATIENCE_S = 3.0
 """How long ``finish`` waits for the next abandoned call to end."""
@@ -142,7 +142,7 @@ class Cancellations:
 
     async def _cancel_repeatedly(self, leftover: Leftover) -> bool:
         attempts, seconds = 0, _FIRST_PAUSE_S
-        while attempts < _MOST_ATTEMPTS:
+        while attempts < _MAX_ATTEMPTS:
             ended_before = self._ended
             # Without jitter, a round-robin balancer would send each retry to the same wrong server.
             pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
@@ -150,7 +150,7 @@ class Cancellations:
                 return True
             attempts = attempts + 1 if self._ended == ended_before else 0
             is_next = attempts == 0 and leftover in itertools.islice(self._pending, _AT_ONCE)
-            seconds = _FIRST_PAUSE_S if is_next else min(2 * seconds, _LONGEST_PAUSE_S)
+            seconds = _FIRST_PAUSE_S if is_next else min(2 * seconds, _MAX_BACKOFF_S)
         return False
 
     async def _ends_within(self, leftover: Leftover, seconds: float) -> bool:
@@ -178,7 +178,7 @@ class Cancellations:
                     raise
                 except Exception as error:  # noqa: BLE001  each library has its own
                     leftover.why_running = " ".join(str(error).split()) or "it does not respond"
-                    await asyncio.sleep(_LONGEST_PAUSE_S)
+                    await asyncio.sleep(_MAX_BACKOFF_S)
                 else:
                     leftover.why_running = Leftover.why_running
                     return has_ended

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["EngineConnections"]
 
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.01, 0.5
+_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _Server(Protocol):
@@ -209,7 +209,7 @@ class EngineConnections(NativeEngine):
                     self.engine.set_problem(slot.pool, str(error))
                     self._server.lost(slot.pool)
                     await asyncio.sleep(pause)
-                    pause = min(2 * pause, _LONGEST_PAUSE_S)
+                    pause = min(2 * pause, _MAX_BACKOFF_S)
                 else:
                     self.engine.set_problem(slot.pool, "")
                     self._log.made(server_before)

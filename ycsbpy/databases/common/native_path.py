@@ -44,7 +44,7 @@ class ServerAdapter(EngineAdapter):
     """
 
     codec: str
-    longest_message = 1 << 30
+    max_message_bytes = 1 << 30
     """The size limit of a reply message in bytes. A larger message closes the connection."""
     needs_all: ClassVar[bool] = True
     """Whether all connections must be open before the phase starts. If not, each thread needs one in each pool."""
@@ -138,7 +138,7 @@ class ServerAdapter(EngineAdapter):
             self._answer,
             threads=threads,
             timeout_ns=round(self.seconds * NS_PER_SECOND),
-            longest_message=self.longest_message,
+            max_message_bytes=self.max_message_bytes,
             **plan,
         )
         self.connections = EngineConnections(engine, self, plan["clients"], threads)

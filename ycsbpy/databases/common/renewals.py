@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Renewals"]
 
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.25, 4.0
+_FIRST_PAUSE_S, _MAX_PAUSE_S = 0.25, 4.0
 
 
 class _Round(NamedTuple):
@@ -62,8 +62,8 @@ class Renewals:
             now_s, last, pause_s = self._clock(), self._last.get(server), _FIRST_PAUSE_S
             if last is not None and now_s < last.began_s + last.pause_s:
                 return False
-            if last is not None and now_s < last.began_s + 2 * _LONGEST_PAUSE_S:
-                pause_s = min(2 * last.pause_s, _LONGEST_PAUSE_S)
+            if last is not None and now_s < last.began_s + 2 * _MAX_PAUSE_S:
+                pause_s = min(2 * last.pause_s, _MAX_PAUSE_S)
             self._last[server] = _Round(self.rounds + 1, now_s, pause_s)
             self.rounds += 1
         return True

@@ -37,9 +37,9 @@ _FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
 """The number and interval of the faster initial samples, which give a short phase enough data."""
 _CHEAP_SESSIONS = 64
 """The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
-_MOST_TEXTS = 2000
+_MAX_STATEMENT_TEXTS = 2000
 _SHOWN_CHARACTERS = 300
-_MOST_PERIODS = 240
+_MAX_PERIODS = 240
 _VALUES = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _SIMILAR = 0.6
 """The fraction of a statement's text that must match as a prefix. A driver may rewrite the end of a statement."""
@@ -103,7 +103,7 @@ class Sampler:
         self._min_pause_s = min_pause_s
         self._task: asyncio.Task[None] | None = None
         self._is_asking = self._must_stop = False
-        self._samples = self._failures = self._most_sessions = 0
+        self._samples = self._failures = self._max_sessions = 0
         self._why_failed = self._foreign_session = ""
         self._hits: Counter[tuple[str, str]] = Counter()
         self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
@@ -136,8 +136,8 @@ class Sampler:
     async def _sample(self) -> None:
         last_s, pause_s = time.monotonic(), min(self._pause_s, _FIRST_PAUSES_S)
         while not self._must_stop:
-            shortest_s, longest_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
-            await asyncio.sleep(random.uniform(shortest_s, longest_s))  # noqa: S311  no secret
+            shortest_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
+            await asyncio.sleep(random.uniform(shortest_s, max_s))  # noqa: S311  no secret
             look = await self._look_in_time()
             now_s = time.monotonic()
             if look is None:
@@ -145,7 +145,7 @@ class Sampler:
             else:
                 self.add(look, now_s - last_s, time.time())
                 pause_s = self._pause_s if self._samples >= _FIRST_SAMPLES else min(self._pause_s, _FIRST_PAUSES_S)
-                pause_s *= max(1.0, self._most_sessions / _CHEAP_SESSIONS)
+                pause_s *= max(1.0, self._max_sessions / _CHEAP_SESSIONS)
             last_s = now_s
 
     async def _look_in_time(self) -> Look | None:
@@ -165,7 +165,7 @@ class Sampler:
     def add(self, look: Look, seconds: float, wall_s: float) -> None:
         """Add a sample, weighted by the ``seconds`` that it covers."""
         self._samples += 1
-        self._most_sessions = max(self._most_sessions, sum(seen.sessions for seen in look.seen))
+        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in look.seen))
         if look.holder is not None:
             self._holders[look.holder.value] += 1
             self._foreign_session = look.foreign_session or self._foreign_session
@@ -176,7 +176,7 @@ class Sampler:
             if activity is Activity.IDLE:
                 continue
             key = activity.value, text
-            if key not in self._hits and len(self._hits) >= _MOST_TEXTS:
+            if key not in self._hits and len(self._hits) >= _MAX_STATEMENT_TEXTS:
                 key = activity.value, ""
             self._hits[key] += sessions
             self._seconds[key] += sessions * seconds
@@ -186,7 +186,7 @@ class Sampler:
         """Return the time bucket for the next sample. At the bucket limit, adjacent buckets are merged in pairs."""
         periods = self._periods
         if periods[-1].samples >= self._samples_of_period:
-            if len(periods) == _MOST_PERIODS:
+            if len(periods) == _MAX_PERIODS:
                 periods[:] = [first + second for first, second in zip(periods[::2], periods[1::2], strict=True)]
                 self._samples_of_period *= 2
             periods.append(_Period())
@@ -206,7 +206,7 @@ class Sampler:
         times_s, over_time = self._over_time(summary)
         return Waits(
             samples=self._samples,
-            sessions=self._most_sessions,
+            sessions=self._max_sessions,
             has_pooler=self._has_pooler,
             waits=tuple(waits.values()),
             holders=dict(self._holders),

@@ -64,7 +64,7 @@ Answer = TypeVar("Answer")
 
 _ANSWER_S = 3.0
 _HISTORY_S = 10.0
-_FEWEST_PINGS, _MOST_PINGS, _PINGS_S = 4, 20, 0.1
+_FEWEST_PINGS, _MAX_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
@@ -229,7 +229,7 @@ class ServerWatcher:
         times_s: list[float] = []
         with suppress(Exception):  # the reading reports why a server does not respond
             async with asyncio.timeout(_ANSWER_S):
-                while self._ping and len(times_s) < _MOST_PINGS and sum(times_s[_FEWEST_PINGS - 1 :]) < _PINGS_S:
+                while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_FEWEST_PINGS - 1 :]) < _PINGS_S:
                     asked_s = monotonic()
                     await self._ping()
                     times_s.append(monotonic() - asked_s)
@@ -299,24 +299,24 @@ def _has_new_processes(before: Sample, after: Sample) -> bool:
     return bool(before.processes and after.processes) and before.processes.isdisjoint(after.processes)
 
 
-def _has_restarted(before: Sample, after: Sample, shortest_s: float, longest_s: float) -> bool:
+def _has_restarted(before: Sample, after: Sample, shortest_s: float, max_elapsed_s: float) -> bool:
     """Return whether the server restarted between two samples, given the minimum and maximum time between them."""
     uptime_s = after.counters.get("uptime_s", math.inf)
     expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
-    if uptime_s <= longest_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
+    if uptime_s <= max_elapsed_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
         return True
-    is_same = after.identity == before.identity and abs(uptime_s - expected_s) <= longest_s - shortest_s + _CLOCK_S
+    is_same = after.identity == before.identity and abs(uptime_s - expected_s) <= max_elapsed_s - shortest_s + _CLOCK_S
     return is_same and _has_new_processes(before, after)
 
 
 def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
     """Return the counter deltas between two readings, and a message about any server that was excluded."""
-    shortest_s, longest_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
+    shortest_s, max_elapsed_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
     for address, before in first.reading.samples.items():
         after = last.reading.samples.get(address)
-        if after is not None and _has_restarted(before, after, shortest_s, longest_s):
+        if after is not None and _has_restarted(before, after, shortest_s, max_elapsed_s):
             restarted.append(address)
             continue
         if after is None or after.identity != before.identity or _has_new_processes(before, after):
@@ -344,7 +344,7 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
     requests = {**_ONE_EACH, **reading.requests_per_record}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
     counters = Counters(
-        seconds=round(longest_s, 3),
+        seconds=round(max_elapsed_s, 3),
         servers=servers,
         growth=growth,
         restarted=tuple(restarted),

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Wire"]
 
-_LONGEST_MESSAGE = 1 << 20
+_MAX_MESSAGE_BYTES = 1 << 20
 
 
 class Wire:
@@ -76,7 +76,7 @@ class Wire:
     async def receive(self, count: int) -> bytes:
         """Read exactly ``count`` bytes. There is no read-ahead, so plaintext sent before the TLS handshake cannot pass
         as encrypted data."""
-        if not 0 <= count <= _LONGEST_MESSAGE:
+        if not 0 <= count <= _MAX_MESSAGE_BYTES:
             raise ConnectionError("it speaks another protocol")
         data = b""
         with _as_os_error():

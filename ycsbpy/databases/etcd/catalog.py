@@ -22,14 +22,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MOST_BYTES", "MOST_REQUESTS", "EtcdCatalog", "in_parts"]
+__all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "in_parts"]
 
 Request = TypeVar("Request", bound="Message")
 
-MOST_REQUESTS = 127
+MAX_TXN_REQUESTS = 127
 """The maximum number of requests in one transaction. By default etcd allows 128, and a nested transaction counts its
 own request too."""
-MOST_BYTES = 1_400_000
+MAX_TXN_BYTES = 1_400_000
 """The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""
 _PAGE = 5000
 _SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
@@ -81,8 +81,8 @@ class EtcdCatalog(Catalog):
 
     async def _ask_all(self, requests: Sequence[RequestOp]) -> list[Any]:
         answers: list[Any] = []
-        for at in range(0, len(requests), MOST_REQUESTS):
-            answers += (await self._ask(TxnRequest(success=requests[at : at + MOST_REQUESTS]))).responses
+        for at in range(0, len(requests), MAX_TXN_REQUESTS):
+            answers += (await self._ask(TxnRequest(success=requests[at : at + MAX_TXN_REQUESTS]))).responses
         return answers
 
 
@@ -91,7 +91,7 @@ def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
     part: list[Request] = []
     size = 0
     for request in requests:
-        if part and (len(part) == MOST_REQUESTS or size + request.ByteSize() > MOST_BYTES):
+        if part and (len(part) == MAX_TXN_REQUESTS or size + request.ByteSize() > MAX_TXN_BYTES):
             yield part
             part, size = [], 0
         part.append(request)

@@ -40,7 +40,7 @@ _CALLS = re.compile(
 )
 _IDENTITY = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
 _ANSWER_S = 2.0
-_MOST_BYTES = 16 << 20
+_MAX_RESPONSE_BYTES = 16 << 20
 _VERSION = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _LOG_BYTES = "etcd_disk_wal_write_bytes_total"
 _FIRST_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
@@ -117,7 +117,7 @@ def _metrics(member: EtcdConnector) -> dict[str, str] | str:
             with connection.getresponse() as answer:
                 if answer.status != HTTPStatus.OK:
                     return f"status {answer.status}"
-                text = answer.read(_MOST_BYTES).decode(errors="replace")
+                text = answer.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except HTTPException:
         return "no valid HTTP"
     except OSError as error:

@@ -12,7 +12,7 @@ import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.common.calls import READS, WRITES
-from ycsbpy.databases.etcd.catalog import MOST_REQUESTS, in_parts
+from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, in_parts
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, refusal
 from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
@@ -85,10 +85,10 @@ class _Table:
     async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _ReadAnswer:
         """Read all keys at the same revision, even if that takes several requests."""
         stored: dict[bytes, Any] = {}
-        for first in range(0, len(keys), MOST_REQUESTS):
+        for first in range(0, len(keys), MAX_TXN_REQUESTS):
             requests = [
                 RangeRequest(key=self.prefix + key, revision=revision, serializable=may_be_stale and not first)
-                for key in keys[first : first + MOST_REQUESTS]
+                for key in keys[first : first + MAX_TXN_REQUESTS]
             ]
             if len(requests) == 1:
                 answer = await self.call(READS, requests[0])

@@ -12,7 +12,7 @@ import grpc
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
-from ycsbpy.databases.etcd.catalog import MOST_BYTES, MOST_REQUESTS
+from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, OLD_TOKEN, status_result
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.own_reads import reads_the_leader
@@ -78,4 +78,4 @@ class EtcdAdapter(ServerAdapter):
 
     def answer(self, topic: str, words: Sequence[bytes]) -> Words:
         prefix, end = table_range(self.table, b"")
-        return prefix, end, self._serializable, MOST_REQUESTS, MOST_BYTES, NO_SUCH_KEY
+        return prefix, end, self._serializable, MAX_TXN_REQUESTS, MAX_TXN_BYTES, NO_SUCH_KEY

@@ -61,8 +61,8 @@ def statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -
 def check_record_size(intent: Intent) -> None:
     config = intent.config
     numbered = len(config.text("keyprefix").encode(errors="replace")) + max(config.integer("zeropadding"), _DIGITS)
-    size = statement_bytes(max(numbered, config.integer("maxkeylength")), field_names(config), intent.largest_record)
-    if intent.largest_record and size > COMMAND_BYTES:
+    size = statement_bytes(max(numbered, config.integer("maxkeylength")), field_names(config), intent.max_record_bytes)
+    if intent.max_record_bytes and size > COMMAND_BYTES:
         raise NotSupportedError(
             f"with their keys and the names of their fields, records have up to {size:,} bytes, and mongodb holds "
             f"{COMMAND_BYTES:,}; lower fieldcount or fieldlength"
@@ -88,8 +88,8 @@ def check_room(intent: Intent, layout: Layout) -> None:
     records = config.integer("insertcount" if config.value("insertcount") else "recordcount")
     is_constant = config.text("fieldlengthdistribution") == "constant"
     has_too_many = 0 < layout.options.get("max", 0) < records
-    has_too_much = is_constant and layout.options.get("size", 0) < records * intent.largest_record
-    if intent.loads and intent.largest_record and (has_too_many or has_too_much):
+    has_too_much = is_constant and layout.options.get("size", 0) < records * intent.max_record_bytes
+    if intent.loads and intent.max_record_bytes and (has_too_many or has_too_much):
         raise UsageError(f"{problem}, so it cannot hold {counted(records, 'record')}; choose another with --table")
     if "INSERT" in intent.operations:
         intent.warn(f"{problem}: when it is full, MongoDB deletes the oldest records")

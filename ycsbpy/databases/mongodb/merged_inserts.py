@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MergedInsert", "MergedInserts"]
 
-_MOST_BYTES, _MOST_DOCUMENTS = 8 * 2**20, 50_000
+_MAX_BYTES, _MAX_DOCUMENTS = 8 * 2**20, 50_000
 """The limits for buffered inserts: half of MongoDB's limits for one command."""
 
 
@@ -60,7 +60,7 @@ class MergedInserts:
         except (BSONError, OverflowError, TypeError, ValueError):
             return False
         size, count = self._bytes + sum(map(len, encoded)), self._count + len(encoded)
-        if len(encoded) < len(documents) or size > _MOST_BYTES or count > _MOST_DOCUMENTS:
+        if len(encoded) < len(documents) or size > _MAX_BYTES or count > _MAX_DOCUMENTS:
             return False
         self._bytes, self._count = size, count
         insert = self._inserts.setdefault((command.database, collection, line), MergedInsert(command, line))

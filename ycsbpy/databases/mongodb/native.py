@@ -59,7 +59,7 @@ def is_plain_name(field: str) -> bool:
 
 class MongoAdapter(ServerAdapter):
     codec = "mongodb"
-    longest_message = 48_000_000
+    max_message_bytes = 48_000_000
     wrong_server = frozenset(NOT_PRIMARY.values())
 
     def __init__(self, config: Config, connector: MongoConnector, databases: Databases) -> None:

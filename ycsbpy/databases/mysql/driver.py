@@ -91,7 +91,7 @@ _HAS_TRIGGER = (
 )
 _MARK_OR_NAME = re.compile(r"\?|(`[^`]*`)")
 _CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
-_MOST_COLUMNS = 1017
+_INNODB_MAX_COLUMNS = 1017
 _INNODB_POINTER = 22
 """The bytes that remain in an InnoDB row for a value stored off-page."""
 _INNODB_NEVER_MOVED = 40
@@ -103,7 +103,7 @@ _INNODB_SHORT_COLUMN = 255
 class _Mysql(Dialect):
     library = "asyncmy"
     syntax = MYSQL
-    most_parameters = 65535
+    max_parameters = 65535
     analyze = "ANALYZE TABLE"
     metadata_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
@@ -128,7 +128,7 @@ class _Mysql(Dialect):
         self._version = ""
         self._usual_engine = "InnoDB"
         self._ignores_case = False
-        self._most_columns = 4096
+        self._max_columns = 4096
         self._page_bytes = 0
         """InnoDB's page size, or 0 if InnoDB is not the default storage engine."""
         self._is_strict = False
@@ -281,9 +281,9 @@ class _Mysql(Dialect):
             self.lost_with_rows = "Regions from SPLIT TABLE"
             self._key = replace(self._key, server_clusters=variables.get("tidb_enable_clustered_index") == "ON")
         if self.is_tidb and variables:
-            self._most_columns, self._tidb_row_bytes = limits_of(variables)
+            self._max_columns, self._tidb_row_bytes = limits_of(variables)
         elif variables.get("default_storage_engine") == "InnoDB":
-            self._most_columns, self._page_bytes = _MOST_COLUMNS, whole_number(variables.get("innodb_page_size"))
+            self._max_columns, self._page_bytes = _INNODB_MAX_COLUMNS, whole_number(variables.get("innodb_page_size"))
             self._is_strict = variables.get("innodb_strict_mode") == "ON"
             self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
 
@@ -345,8 +345,8 @@ class _Mysql(Dialect):
         await connection.command("EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
 
     def too_wide(self, count: int, length: int) -> str:
-        if count >= self._most_columns:
-            return f"a table has at most {self._most_columns - 1:,} fields"
+        if count >= self._max_columns:
+            return f"a table has at most {self._max_columns - 1:,} fields"
         if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER)):
             return "InnoDB keeps a part of each field in the row, which must fit into half a page"
         return ""

@@ -25,7 +25,7 @@ _FOR_PROCEDURES = CLIENT.MULTI_RESULTS | CLIENT.PS_MULTI_RESULTS
 _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS | _FOR_PROCEDURES
 """The client capability flags to request. With ``FOUND_ROWS``, an update counts matched rows even if they are
 unchanged."""
-_UTF8MB4, _LONGEST_PACKET = 45, 1 << 30
+_UTF8MB4, _MAX_PACKET_BYTES = 45, 1 << 30
 _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
 _IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _SECURE_TRANSPORT_REQUIRED = 3159
@@ -83,7 +83,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
     if offered & _NEEDED != _NEEDED:
         raise NeedsPythonError("the server's protocol is older than that of MySQL 5.5")
     flags = _NEEDED | _WANTED | (0 if dialect.tls is None else CLIENT.SSL)
-    head = struct.pack("<IIB23x", flags, _LONGEST_PACKET, _UTF8MB4)
+    head = struct.pack("<IIB23x", flags, _MAX_PACKET_BYTES, _UTF8MB4)
     if dialect.tls is not None:
         if not offered & CLIENT.SSL:
             raise ConnectionError("it does not use TLS")

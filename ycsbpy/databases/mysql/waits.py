@@ -34,7 +34,7 @@ _PAUSE_S = 0.25
 _MIN_PAUSE_S = 0.105
 """The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s
 without a read."""
-_MOST_WAITERS = 64
+_MAX_LOCK_WAITERS = 64
 """The maximum number of active sessions at which row locks are sampled. InnoDB blocks locking while it lists all
 waiter-blocker pairs, which would slow down more sessions noticeably."""
 MARK_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
@@ -79,7 +79,7 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
         ours.update(number for number, *_, is_marked in rows if is_marked)
         sessions = [row[:-1] for row in rows]
         active = sum(text is not None for *_, text in sessions)
-        return look_of(sessions, await row_locks() if 0 < active <= _MOST_WAITERS else (), ours)
+        return look_of(sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), ours)
 
     return Sampler(look, _PAUSE_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
 

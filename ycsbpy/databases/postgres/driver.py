@@ -61,9 +61,9 @@ __all__ = ["Postgres", "PostgresDriver"]
 
 T = TypeVar("T")
 
-_LONGEST_VARCHAR = 10 * 2**20
-_MOST_COLUMNS = 1600
-_LONGEST_NAME = 63
+_MAX_VARCHAR_LENGTH = 10 * 2**20
+_MAX_COLUMNS = 1600
+_MAX_NAME_BYTES = 63
 _ROW_BYTES = 8160 - 48
 """The bytes in a page that are available for a row's fields, after the header and a typical key."""
 _NEVER_MOVED, _POINTER = 23, 18
@@ -161,7 +161,7 @@ class _Connection(SqlConnection):
 class Postgres(Dialect):
     library = "asyncpg"
     syntax = POSTGRES
-    most_parameters = 32767
+    max_parameters = 32767
     analyze = "ANALYZE"
     metadata_column_type = "TEXT"
     find_schema = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
@@ -290,8 +290,8 @@ class Postgres(Dialect):
     def too_wide(self, count: int, length: int) -> str:
         if self._is_cockroach:
             return ""
-        if count >= _MOST_COLUMNS:
-            return f"a table has at most {_MOST_COLUMNS - 1:,} fields"
+        if count >= _MAX_COLUMNS:
+            return f"a table has at most {_MAX_COLUMNS - 1:,} fields"
         if self._has_pages and count * (length + 1 if length <= _NEVER_MOVED else _POINTER) > _ROW_BYTES:
             return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
         return ""
@@ -306,7 +306,7 @@ class Postgres(Dialect):
         return answer is not False
 
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
-        value_type = f"VARCHAR({length})" if length <= _LONGEST_VARCHAR else "TEXT"
+        value_type = f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
         await connection.command(self.definition(table, fields, value_type))
 
 
@@ -319,7 +319,7 @@ async def _has_got_our_login(connection: SqlConnection, name: str) -> bool:
         rows = await connection.rows(_NAME_IN_LOGIN, [])
     except asyncpg.PostgresError:
         return False
-    return any(found == name.encode()[:_LONGEST_NAME] for (found,) in rows)
+    return any(found == name.encode()[:_MAX_NAME_BYTES] for (found,) in rows)
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Stream", "connect_library"]
 
-_LONGEST_MESSAGE = 1 << 20
+_MAX_MESSAGE_BYTES = 1 << 20
 
 
 async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple[Any, Stream]:
@@ -102,7 +102,7 @@ class Stream(asyncio.Protocol):
             self._transport.write(data)
 
     async def receive(self, count: int) -> bytes:
-        if not 0 <= count <= _LONGEST_MESSAGE:
+        if not 0 <= count <= _MAX_MESSAGE_BYTES:
             raise ConnectionError("it speaks another protocol")
         while len(self._unread) < count:
             if self._end is not None:

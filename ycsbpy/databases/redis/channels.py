@@ -14,7 +14,7 @@ from ycsbpy.databases.common.wire import Wire
 from ycsbpy.databases.redis.connection import RedisConnector
 from ycsbpy.databases.redis.native import log_in
 from ycsbpy.databases.redis.router import refusal
-from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
+from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ class _Channels(Connector[RedisChannel]):
         try:
             await log_in(wire, self._connector)
             return RedisChannel(
-                wire.native, wire.fd, self.place, seconds=self._call_seconds, most_bytes=MOST_RESULT_BYTES, errors=self
+                wire.native, wire.fd, self.place, seconds=self._call_seconds, max_bytes=MAX_RESULT_BYTES, errors=self
             )
         except BaseException:
             wire.close()

@@ -136,7 +136,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
 
 async def _check_size(router: Router, intent: Intent) -> None:
     """Raise ``NotSupportedError`` if values exceed the server's size limits, which would close the connection."""
-    config, record = intent.config, intent.largest_record
+    config, record = intent.config, intent.max_record_bytes
     count = config.integer("fieldcount")
     size = -(-record // count)
     if config.text("redis.datatype") == "string":

@@ -33,8 +33,8 @@ Without the check, readers could see an accidentally created record before it is
 """
 _UNDO_S = 0.2
 """The time that another client may need to delete a record which its update created by accident."""
-_MOST_UNDOS = 3
-_MOST_DOUBTED = 10_000
+_MAX_UNDO_ATTEMPTS = 3
+_MAX_UNDO_DEADLINES = 10_000
 _PAUSE_S = 0.002
 _NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
@@ -123,9 +123,9 @@ class Hashes(Layout):
         exists, the fields are written again.
         """
         ended: dict[bytes, Result] = {}
-        for _ in range(_MOST_UNDOS):
+        for _ in range(_MAX_UNDO_ATTEMPTS):
             self._careful_updates = _CAREFUL_UPDATES
-            if len(self._doubted_until) > _MOST_DOUBTED:
+            if len(self._doubted_until) > _MAX_UNDO_DEADLINES:
                 self._doubted_until.clear()
             self._doubted_until |= dict.fromkeys(added, monotonic() + _UNDO_S)
             commands = [(key, packed((b"HDEL", key, *values))) for key, values in added.items()]

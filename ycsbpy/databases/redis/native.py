@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisAdapter", "log_in"]
 
-_LONGEST_LINE = 4096
+_MAX_LINE_BYTES = 4096
 
 
 class RedisAdapter(ServerAdapter):
@@ -165,7 +165,7 @@ async def _read_status(wire: Wire) -> bytes | ReplyError:
     line = b""
     while not line.endswith(b"\r\n"):
         line += await wire.receive(1)
-        if line[:1] not in b"+-" or len(line) > _LONGEST_LINE:
+        if line[:1] not in b"+-" or len(line) > _MAX_LINE_BYTES:
             raise ConnectionError("it does not speak the protocol of Redis")
     if line.startswith(b"-"):
         return ReplyError(line[1:-2].decode(errors="replace"))

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["info_fields", "info_without_login", "master_of", "refuse_sentinel"]
 
 _WATCHED = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
-_MOST_NAMED = 3
+_MAX_LISTED_MASTERS = 3
 
 
 def info_fields(reply: object) -> dict[str, str]:
@@ -64,7 +64,7 @@ def refuse_sentinel(place: str, info: Mapping[str, str]) -> None:
     ]
     advice = "it watches no master"
     if masters:
-        advice = f"set redis.addr to its master, {' or '.join(masters[:_MOST_NAMED])}"
-    if len(masters) > _MOST_NAMED:
-        advice += f" or one of {len(masters) - _MOST_NAMED:,} more"
+        advice = f"set redis.addr to its master, {' or '.join(masters[:_MAX_LISTED_MASTERS])}"
+    if len(masters) > _MAX_LISTED_MASTERS:
+        advice += f" or one of {len(masters) - _MAX_LISTED_MASTERS:,} more"
     raise NotSupportedError(f"{place} is a Sentinel, which stores no records; {advice}")

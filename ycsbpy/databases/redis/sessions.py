@@ -39,12 +39,12 @@ __all__ = ["NO_TRANSACTIONS", "RedisSessions"]
 
 NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
 
-_MOST_KNOWN = 1000
+_MAX_CACHED_COMMANDS = 1000
 _ASKING = packed_command(["ASKING"])
 _POSTPONED = "TRYAGAIN Multiple keys request during rehashing of slot"
 """The exact ``TRYAGAIN`` error that a node returns before executing a command. Other ``TRYAGAIN`` errors can come from
 a script that has already written."""
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.001, 0.1
+_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.001, 0.1
 _FOR_ALL_MASTERS = frozenset(
     {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
     | {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH"}
@@ -94,7 +94,7 @@ class RedisSessions(Sessions):
         """The cache of validated commands, keyed by the name as the user wrote it."""
         self.known_marks: dict[object, _Command] = {}
         """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
-        self._most_lanes = settings.pool_size or 1
+        self._max_connection_sets = settings.pool_size or 1
         self.lanes = [Lane(router, self.seconds)]
         self._turns = itertools.count()
         self.free_lanes: list[Lane] = []
@@ -126,7 +126,7 @@ class RedisSessions(Sessions):
 
     async def connect(self, clients: int) -> None:
         await self.table.read(self.router.masters())
-        while len(self.lanes) < min(clients, self._most_lanes):
+        while len(self.lanes) < min(clients, self._max_connection_sets):
             self.lanes.append(Lane(self.router, self.seconds))
         self.free_lanes[:] = self.lanes if len(self.lanes) > 1 else []
         for lane, master in itertools.product(self.lanes, self.router.masters()):
@@ -149,7 +149,7 @@ class RedisSessions(Sessions):
         elif self.rename_check is not None:
             self.rename_check.check(info, words)
         elif (
-            len(self.known) < _MOST_KNOWN
+            len(self.known) < _MAX_CACHED_COMMANDS
             and command.counts.count >= PLACED_CALLS  # other source lines may send it too
             and info.is_known_by_first_word
             and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
@@ -343,7 +343,7 @@ class RedisSession(Session):
         end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _FIRST_PAUSE_S
         while _is_postponed(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
             await asyncio.sleep(pause_s)
-            pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
+            pause_s = min(2 * pause_s, _MAX_BACKOFF_S)
             replies = await self._follow_redirects(part, await self._send_again(part, needs_asking=False))
         return replies
 

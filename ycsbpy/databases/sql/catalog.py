@@ -155,14 +155,14 @@ class SqlCatalog(Catalog):
 
     # -- for the driver and its checks
 
-    def plan_reload(self, table: str, longest_key: int) -> bool:
+    def plan_reload(self, table: str, max_key_bytes: int) -> bool:
         """Return whether ``dropdata`` will truncate the table rather than recreate it, based on its cached layout.
 
         The table is kept if a new one would have the same columns, because it may have settings that the user cannot
         see. With different columns, it is kept if it has customisations and can hold the records.
         """
         layout = self._statements.layout(table)
-        misfit = self._misfit(layout, writes=True) or self.misfit_for_inserts(layout, longest_key)
+        misfit = self._misfit(layout, writes=True) or self.misfit_for_inserts(layout, max_key_bytes)
         why_replaced = f"it {misfit}" if misfit else layout.design.why_not_emptied
         if not (why_replaced or layout.traits or layout.design.belongings or self._has_own_columns(layout)):
             why_replaced = "it has other columns"
@@ -193,15 +193,15 @@ class SqlCatalog(Catalog):
                 advice += ", or load it again with -p dropdata=true"
             raise UsageError(f"the table {printable(table)} {problem}; {advice}")
 
-    def misfit_for_inserts(self, layout: Layout, longest_key: int) -> str:
+    def misfit_for_inserts(self, layout: Layout, max_key_bytes: int) -> str:
         """Return why inserts would fail although the table has all columns, or an empty string if they would work."""
         written = {self._dialect.column_name(name) for name in (KEY, *self._statements.fields)}
         for name, column in layout.columns.items():
             if column.is_required and name not in written:
                 return f"needs a value for {printable(name)}, which records lack"
         key = layout.columns.get(KEY.lower())
-        if key is not None and key.length is not None and key.length < longest_key:
-            return f"holds {key.length:,} bytes in {KEY}, but keys have up to {longest_key:,}"
+        if key is not None and key.length is not None and key.length < max_key_bytes:
+            return f"holds {key.length:,} bytes in {KEY}, but keys have up to {max_key_bytes:,}"
         return ""
 
     async def choose_insert(self, table: str) -> None:

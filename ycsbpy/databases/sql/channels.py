@@ -18,7 +18,7 @@ from ycsbpy.databases.sql.statements.parsing import Effect, calls_procedure
 from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
-from ycsbpy.drivers.sessions import MOST_RESULT_BYTES, StatementError
+from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.ops import Outcome
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Channels"]
 
-_MOST_PREPARED = 2000
+_MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
 types and list lengths."""
 _OUR_SHARE = 0.9
@@ -83,8 +83,8 @@ class Channels(Connector[SqlChannel]):
                 self._adapter.server_of(wire),
                 codec=self._adapter.codec,
                 login=login,
-                most_prepared=self.most_prepared(),
-                most_bytes=MOST_RESULT_BYTES,
+                max_prepared=self.statement_cache_size(),
+                max_bytes=MAX_RESULT_BYTES,
                 errors=self,
             )
         except BaseException:
@@ -105,20 +105,20 @@ class Channels(Connector[SqlChannel]):
         if channel.is_busy:
             wire.cancel_call(duplicate_socket(wire.fd))
 
-    def most_prepared(self) -> int:
+    def statement_cache_size(self) -> int:
         """Return the size of each connection's prepared statement cache; 0 if statements are not prepared."""
         if not self._dialect.names_statements:
             return 0
         if (limit := self._dialect.prepared_limit) is None:
-            return _MOST_PREPARED
-        return max(1, min(_MOST_PREPARED, int(_OUR_SHARE * limit) // self._clients))
+            return _MAX_PREPARED_STATEMENTS
+        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_OUR_SHARE * limit) // self._clients))
 
     def check_cache_size(self, statements: int) -> None:
         """Warn before a run if each client has more statements than its cache holds."""
-        if not 0 < (size := self.most_prepared()) < statements:
+        if not 0 < (size := self.statement_cache_size()) < statements:
             return
         advice = "use fewer tables"
-        if statements <= _MOST_PREPARED:
+        if statements <= _MAX_PREPARED_STATEMENTS:
             needed = math.ceil(statements * self._clients / _OUR_SHARE / 1000) * 1000
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"

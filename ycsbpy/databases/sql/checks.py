@@ -75,7 +75,7 @@ class Checks:
         if self.dialect.only_reads and operations - {"READ", "SCAN"}:
             raise UsageError(f"{self.dialect.place} is read-only, and this workload writes; connect to the primary")
         layout = await self.catalog.look_at(self.intent.table)
-        is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.longest_key)
+        is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.max_key_bytes)
         is_new = is_replaced or not layout.exists
         if unmet := self.dialect.unmet_wish(None if is_new else layout.design):
             self.intent.warn(unmet)
@@ -89,8 +89,8 @@ class Checks:
             await self._check_inserts(layout)
 
     def _check_size(self) -> None:
-        if reason := self.dialect.too_large(self.statements.insert_bytes(self.intent.largest_record)):
-            raise NotSupportedError(f"records have up to {self.intent.largest_record:,} bytes, and {reason}")
+        if reason := self.dialect.too_large(self.statements.insert_bytes(self.intent.max_record_bytes)):
+            raise NotSupportedError(f"records have up to {self.intent.max_record_bytes:,} bytes, and {reason}")
 
     def _check_width(self) -> None:
         count, length = len(self.statements.fields), value_length(self.intent.config)
@@ -156,7 +156,7 @@ class Checks:
 
     async def _check_inserts(self, layout: Layout) -> None:
         table, catalog = f"the table {printable(self.intent.table)}", self.catalog
-        if misfit := catalog.misfit_for_inserts(layout, self.intent.longest_key):
+        if misfit := catalog.misfit_for_inserts(layout, self.intent.max_key_bytes):
             raise UsageError(f"{table} {misfit}; change that column, or choose another table with --table")
         if not layout.key.is_unique:
             problem = f"{table} has no primary key {KEY}, so a record that is inserted again is there twice"

@@ -140,7 +140,7 @@ class Dialect(Connector[SqlConnection]):
 
     library: ClassVar[str]
     syntax: ClassVar[Syntax]
-    most_parameters: ClassVar[int]
+    max_parameters: ClassVar[int]
     analyze: ClassVar[str]
     """The SQL command that updates a table's statistics, without the table name."""
     metadata_column_type: ClassVar[str]

@@ -142,7 +142,7 @@ class SqlDriver(Driver):
         """The maximum number of records that fit into one INSERT."""
         count = len(self.statements.fields)
         by_size = self.dialect.statement_bytes // self.statements.insert_bytes(count * self._length)
-        return max(1, min(by_size, self.dialect.most_parameters // (1 + count)))
+        return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
 
     def describe(self) -> Mapping[str, str]:
         dialect = self.dialect
@@ -299,7 +299,7 @@ class SqlDriver(Driver):
     # -- several records
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, rows, self.dialect.most_parameters, self._read_part)
+        return await _in_parts(table, rows, self.dialect.max_parameters, self._read_part)
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         return await _in_parts(table, rows, self.rows_per_insert, self._insert_part)
@@ -309,7 +309,7 @@ class SqlDriver(Driver):
         return await _in_parts(table, rows, 1, self._update_part)
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, [row.key for row in rows], self.dialect.most_parameters, self._delete_part)
+        return await _in_parts(table, [row.key for row in rows], self.dialect.max_parameters, self._delete_part)
 
     async def _read_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         fields = None

@@ -38,8 +38,8 @@ _DEFINITIONS = {
     POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION} BIGINT NOT NULL)",
     MYSQL: f"(k VARBINARY({_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION} BIGINT NOT NULL) ENGINE=InnoDB",
 }
-_MOST_ROWS = 256
-_MOST_BYTES = 1 << 20
+_MAX_ROWS_PER_STATEMENT = 256
+_MAX_BYTES_PER_STATEMENT = 1 << 20
 """The maximum data size of one statement, unless it has only one row."""
 _NO_LIMIT = 2**62
 _DUPLICATE = ("unique_violation", "dup_entry")
@@ -183,8 +183,8 @@ class KeyTable:
         statements.
         """
         rows = Rows()
-        for first in range(0, len(keys), _MOST_ROWS):
-            part = list(keys[first : first + _MOST_ROWS])
+        for first in range(0, len(keys), _MAX_ROWS_PER_STATEMENT):
+            part = list(keys[first : first + _MAX_ROWS_PER_STATEMENT])
             part += part[-1:] * ((1 << (len(part) - 1).bit_length()) - len(part))
             rows += await self._send(session, text, part, _marks_for_keys(len(part)))
         return rows
@@ -200,7 +200,7 @@ def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
     part_bytes = 0
     for key, value in values.items():
         row_bytes = len(key) + len(value or b"")
-        if part and (len(part) == _MOST_ROWS or part_bytes + row_bytes > _MOST_BYTES):
+        if part and (len(part) == _MAX_ROWS_PER_STATEMENT or part_bytes + row_bytes > _MAX_BYTES_PER_STATEMENT):
             yield part
             part, part_bytes = [], 0
         part.append(key)

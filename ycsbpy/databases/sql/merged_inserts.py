@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = ["BlockTransaction"]
 
-_MOST_BYTES = 4 << 20
+_MAX_BUFFERED_BYTES = 4 << 20
 """The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
 _NUMBER_BYTES = 8
 
@@ -45,7 +45,7 @@ class BlockTransaction(SqlTransaction):
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
-        self._waiting_rows = WaitingRows(self.sessions.merged, _MOST_BYTES)
+        self._waiting_rows = WaitingRows(self.sessions.merged, _MAX_BUFFERED_BYTES)
         self.end_record = self._waiting_rows.end_record
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
         self._sent: dict[SqlStatement, PlainInsert] = {}

@@ -67,7 +67,7 @@ class SqlAdapter(ServerAdapter):
         if topic == "settings":
             prepared = STATEMENTS if dialect.names_statements else 0
             inserts = self._driver.rows_per_insert
-            return self.is_load, self.batch > 1, dialect.most_parameters, inserts, prepared, self.longest_message
+            return self.is_load, self.batch > 1, dialect.max_parameters, inserts, prepared, self.max_message_bytes
         rows, fields = int(words[0]), tuple(word.decode() for word in words[1:])
         match topic:
             case "read":

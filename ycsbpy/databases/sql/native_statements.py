@@ -12,7 +12,7 @@ from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICTS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.native_path import RecordForm
-from ycsbpy.drivers.sessions import MOST_RESULT_BYTES
+from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.statement_words import name_of
 from ycsbpy.measure.windows import added
@@ -67,7 +67,7 @@ class StatementAdapter(ServerAdapter):
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         """Log in. Only a slot's first connection prepares statements ahead, because a client waits for a reconnect."""
         login = await self._records.log_in(wire, pool, number)
-        prepares_ahead = number not in self._connected and self._channels.most_prepared() > 0
+        prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
         self._connected.add(number)
         return *login, prepares_ahead
 
@@ -81,7 +81,7 @@ class StatementAdapter(ServerAdapter):
         if topic == "settings":
             failure = self._failure_without_rows
             retry_limits = self._work.max_retries, round(self.seconds * NS_PER_SECOND)
-            return self._channels.most_prepared(), MOST_RESULT_BYTES, failure.error, failure.detail, *retry_limits
+            return self._channels.statement_cache_size(), MAX_RESULT_BYTES, failure.error, failure.detail, *retry_limits
         if topic == "conflicts":
             return list(CONFLICTS)
         if topic == "max_backoffs_ns":

@@ -150,7 +150,7 @@ class PlainInsert(Insert):
         """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
         parameter types of ``single``."""
         marks = self.marks
-        rows = max(1, min(batch.rows - first, self._dialect.most_parameters // max(1, marks)))
+        rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, marks)))
         statement = self._statement(
             self.parts.head.encode() + _numbered_rows(self.parts.row, marks, rows),
             id=1,

@@ -182,5 +182,5 @@ def check_names(config: Config) -> None:
 def value_length(config: Config) -> int:
     """Return the maximum length of a field value, which determines the column size."""
     if config.text("fieldlengthdistribution") == "histogram":
-        return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).longest
+        return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).max_length
     return max(1, config.integer("fieldlength"))

@@ -37,8 +37,8 @@ _COLUMNS = (
 )
 _NEARLY_ALL = 0.9
 _BEFORE_PHASE_S = 5.0
-_MOST_PLANS = 20
-_PAUSE_S, _LONGEST_PAUSE_S = 0.5, 2.0
+_MAX_PLANS = 20
+_PAUSE_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
 """The minimum and maximum interval for sampling lock waits. The query goes to all stores and is expensive, so the
 interval grows while there are no waits."""
 _LOCK_WAITS = "SELECT trx_id, current_holding_trx_id FROM information_schema.data_lock_waits"
@@ -85,7 +85,7 @@ class _StatementTimers:
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
         seconds = monotonic() - self._began_s + _BEFORE_PHASE_S
         rows = summary.grown(self._first, await self._rows(seconds))
-        scans = sorted(filter(summary.reads_many, rows), key=lambda row: -row.sums["ns"])[:_MOST_PLANS]
+        scans = sorted(filter(summary.reads_many, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
         answer = await self._query(summary.plans_query(seconds, digests)) if digests else ()
         plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in answer}
@@ -134,7 +134,7 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
                 raise
             next_question_s = math.inf
             return Look(())
-        pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _LONGEST_PAUSE_S)
+        pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _MAX_SAMPLE_INTERVAL_S)
         next_question_s = monotonic() + pause_s
         if not holders:
             return Look(())

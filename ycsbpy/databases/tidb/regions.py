@@ -25,7 +25,7 @@ __all__ = ["RegionWatcher", "count_regions"]
 
 _PAUSE_S, _TABLES_A_SECOND = 2.0, 5
 _LAST_WAIT_S = 1.0
-_MOST_POINTS = 240
+_MAX_POINTS = 240
 
 
 def _first_key(table_id: int) -> str:
@@ -50,7 +50,7 @@ class RegionWatcher:
     """Polls PD for Region counts in a background thread until ``end``, and records each change."""
 
     def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
-        self._counts: Thinned[RegionCounts] = Thinned(_MOST_POINTS)
+        self._counts: Thinned[RegionCounts] = Thinned(_MAX_POINTS)
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._follow, args=(pd, table_ids), name="regions", daemon=True)
         self._thread.start()

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.errors import store_failure
-from ycsbpy.databases.tikv.region_calls import MOST_SCANNED, Call, CallFailed, RegionCalls
+from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, Call, CallFailed, RegionCalls
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
@@ -156,7 +156,7 @@ class RawCalls(RegionCalls):
                 kvrpcpb.RawScanRequest,
                 start_key=end if reverse else start,
                 end_key=start if reverse else end,
-                limit=min(count - len(pairs), MOST_SCANNED),
+                limit=min(count - len(pairs), MAX_SCAN_ROWS),
                 cf=self._family,
                 reverse=reverse,
                 key_only=keys_only,
@@ -164,7 +164,7 @@ class RawCalls(RegionCalls):
             call = Call("RawScan", kvrpcpb.RawScanResponse, request)
             answer, rest = await self.run_scan(call, start, end, deadline, reverse=reverse)
             pairs += self._read(answer.kvs)
-            if len(answer.kvs) == MOST_SCANNED:  # the Region may have more
+            if len(answer.kvs) == MAX_SCAN_ROWS:  # the Region may have more
                 last = answer.kvs[-1].key
                 rest = (start, last) if reverse else (last + b"\0", end)
             start, end = rest

@@ -40,16 +40,16 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
 
-__all__ = ["MOST_SCANNED", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
+__all__ = ["MAX_SCAN_ROWS", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
 
 Answer = TypeVar("Answer", bound=Message)
 
-MOST_SCANNED = 10_240
+MAX_SCAN_ROWS = 10_240
 """The maximum number of rows in one scan request. For a transactional scan, a store preallocates memory for all rows,
 and crashes if that fails."""
 
 _FIRST_PAUSE_S = 0.002
-_LONGEST_PAUSE_S = 0.5
+_MAX_BACKOFF_S = 0.5
 _BUSY = frozenset({"server_is_busy", "disk_full"})
 _BUSY_PAUSE_S = 0.1
 _LATE_S = 1.0
@@ -257,7 +257,7 @@ class RegionCalls:
             if final or (call.write and outcome.proof is Proof.NOTHING) or loop.time() + wait >= deadline:
                 raise CallFailed(failures)
             await asyncio.sleep(wait)
-            pause = min(2 * pause, _LONGEST_PAUSE_S)
+            pause = min(2 * pause, _MAX_BACKOFF_S)
 
     async def _attempt(self, call: Call[Answer], key: bytes, region: RegionRoute, seconds: float) -> Answer | Failure:
         peer_id, store_id, role = region.leader

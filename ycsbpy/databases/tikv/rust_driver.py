@@ -63,7 +63,7 @@ from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.databases.tikv.raw_calls import CallFailed, RawCalls
-from ycsbpy.databases.tikv.region_calls import MOST_SCANNED
+from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS
 from ycsbpy.drivers.access import CONFLICTS, Access, OwnWrites, Pair
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
@@ -272,7 +272,7 @@ class _Calls:
         if reverse:
             raise _unsupported_error("reverse scans")
         client = self._client()
-        if count <= MOST_SCANNED:  # the client refuses longer scans
+        if count <= MAX_SCAN_ROWS:  # the client refuses longer scans
             with contextlib.suppress(CallFailed):  # this client does not retry scans
                 scan = _scan(client, start, end, count, keys_only=keys_only, cf=self._cf)
                 pairs: list[Pair] = await self._answer(scan, deadline)
@@ -347,10 +347,10 @@ class _Transaction:
         end = self._own.end_for(start, end, count)
         pairs: list[Pair] = []
         while len(pairs) < count and start < end:
-            most = min(count - len(pairs), MOST_SCANNED)
-            page = await self._answer(_scan(self._transaction, start, end, most, keys_only=keys_only))
+            limit = min(count - len(pairs), MAX_SCAN_ROWS)
+            page = await self._answer(_scan(self._transaction, start, end, limit, keys_only=keys_only))
             pairs += page
-            if len(page) < most:
+            if len(page) < limit:
                 break
             last_key, _ = page[-1]
             start = last_key + b"\0"

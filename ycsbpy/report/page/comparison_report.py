@@ -29,8 +29,8 @@ _RESULTS = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
 _CHANGE_CHART_CAPTION = (
     "New against old, with its interval. If an interval crosses the bold line, there may be no change."
 )
-_MOST_CURVES = 10
-_LONGEST_HEADLINE = 70
+_MAX_CURVES = 10
+_MAX_HEADLINE_CHARS = 70
 
 
 def comparison_report(
@@ -40,7 +40,7 @@ def comparison_report(
     (title, speed), *more = headline(comparison)
     kind = _KINDS.get(speed, "good")
     lines = [(_KINDS.get(speed, "warn"), text) for text, speed in more]
-    if len(title) > _LONGEST_HEADLINE and title.endswith("%)"):  # the metrics follow in small print
+    if len(title) > _MAX_HEADLINE_CHARS and title.endswith("%)"):  # the metrics follow in small print
         lines.insert(0, (kind, title))
         title, _, _ = title.rpartition(" (")
     lines += [(_RESULTS[result], text) for text, result in gate(comparison)]
@@ -76,7 +76,7 @@ def _curves(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[
     runs = [
         (f"{title} ({number})" if len(side) > 1 else title, colour, each)
         for colour, (title, side) in enumerate(((old_title, old), (new_title, new)))
-        for number, each in list(enumerate(side, 1))[-_MOST_CURVES:]
+        for number, each in list(enumerate(side, 1))[-_MAX_CURVES:]
     ]
     searches = [(name, colour, found) for name, colour, each in runs if (found := each.document.capacity)]
     if searches or not runs:

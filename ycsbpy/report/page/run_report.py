@@ -38,10 +38,10 @@ if TYPE_CHECKING:
 
 __all__ = ["run_report", "write_page"]
 
-_LONGEST_HEADLINE = 110
-_MOST_EVENTS = 1000
+_MAX_HEADLINE_CHARS = 110
+_MAX_EVENTS = 1000
 """Above this number of cluster events, the page shows only the important ones."""
-_MOST_OPEN_EVENTS = 12
+_MAX_EXPANDED_EVENTS = 12
 """A list with more events than this is collapsed by default."""
 _SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.SLOS, Topic.PLAN_CACHE)
 _SLOW = 2.0
@@ -59,15 +59,15 @@ def run_report(document: Document) -> str:
         title = f"The cluster survived {counted(faults, 'fault')}: nothing was lost, and all checks passed"
     if problems:
         worst = problems[0]
-        title = str(worst) if len(str(worst)) <= _LONGEST_HEADLINE else worst.title
+        title = str(worst) if len(str(worst)) <= _MAX_HEADLINE_CHARS else worst.title
     kind = "bad" if problems else "good"
     subject = subject_text([Subject.of(document)])
     parts = [_origin(document), heading(subject, title, kind), verdict(document, title)]
     if document.capacity is not None:
         parts.append(capacity_section(document.capacity))
     events = document.events
-    if len(events) > _MOST_EVENTS:
-        events = tuple(event for event in events if event.kind in IMPORTANT)[:_MOST_EVENTS]
+    if len(events) > _MAX_EVENTS:
+        events = tuple(event for event in events if event.kind in IMPORTANT)[:_MAX_EVENTS]
     parts += [_phase(summary, events, number) for number, summary in enumerate(document.phases)]
     parts += [environment_section(document)]
     return file_page(page_title(subject, title, kind), "\n".join(parts))
@@ -234,7 +234,7 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
     ]
     count = counted(len(entries), "event")
     listed = f'<ul class="events">{"".join(entries)}</ul>'
-    tag = "<details open>" if len(entries) <= _MOST_OPEN_EVENTS else "<details>"
+    tag = "<details open>" if len(entries) <= _MAX_EXPANDED_EVENTS else "<details>"
     return f"{tag}<summary>{count} in the cluster</summary>\n{listed}</details>"
 
 

@@ -36,8 +36,8 @@ __all__ = ["sweep_report"]
 
 _INTERVALS = "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
 _NOT_KNOWN = "not known"
-_MOST_COMMANDS = 5
-_LONGEST_TITLE = 110
+_MAX_COMMANDS_SHOWN = 5
+_MAX_TITLE_CHARS = 110
 _METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _FAR_APART = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
@@ -65,11 +65,11 @@ def sweep_report(result: SweepResult) -> str:
         answer = f"{failed} of {counted(len(result.points), 'run')} failed"
     elif result.exit_code:
         answer = "Unfinished sweep"
-    elif len(verdicts) == 1 and len(verdicts[0]) <= _LONGEST_TITLE:
+    elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
         answer, verdicts = verdicts[0], []
     elif len(verdicts) == 1:
         without_names, _, _ = verdicts[0].rpartition(" (")  # the names follow in small print
-        if 0 < len(without_names) <= _LONGEST_TITLE:
+        if 0 < len(without_names) <= _MAX_TITLE_CHARS:
             answer = without_names
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
@@ -284,7 +284,7 @@ def _setup(result: SweepResult) -> str:
     for title, texts in found.items():
         if title in (Topic.DRIVER, Topic.LIBRARY):
             pairs.append((title, "; ".join(filter(None, texts))))
-        elif title != Topic.COMMAND or len(texts) <= _MOST_COMMANDS:
+        elif title != Topic.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
             pairs += [(title, text) for text in texts]
     first, *others = (run_info_of(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}

@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 __all__ = ["IMPORTANT", "time_series_chart"]
 
 _RANKS = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
-_MOST_VALUES = 100_000
+_MAX_CHART_VALUES = 100_000
 """The maximum number of values in a chart. Beyond it, windows are merged, so that a page stays below 1 MB."""
 IMPORTANT = {"store", "lost", "back", "replicas", "fault", "ddl"}
 """The kinds of cluster events that get a label in charts, because they explain most visible changes."""
-_MOST_DOTS = 12
+_MAX_DOTS = 12
 _ENOUGH_FOR_P999 = 1000
 """The minimum operations per window for charting the p99.9. With fewer, it is just the maximum."""
 
@@ -36,7 +36,7 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
         return ""
     kinds = sorted(summary.by_kind)
     lines = 1 + 2 * len(kinds) * len(_RANKS) + len(summary.windows[0].stores)
-    windows = without_short_end(_join_windows(summary.windows, 1 + len(summary.windows) * lines // _MOST_VALUES))
+    windows = without_short_end(_join_windows(summary.windows, 1 + len(summary.windows) * lines // _MAX_CHART_VALUES))
     panels = [_rate(summary, windows), *(_latency(kind, summary, windows) for kind in kinds)]
     panels += [
         panel for panel in (_errors(windows), _stores(windows), *_inside_stores(summary, windows)) if panel.lines
@@ -135,7 +135,7 @@ def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
         if store.count("sync"):
             points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
             syncs.append(Line(name, points, colour, store.mean_ns("sync") / 1e3))
-    dots = all(len(store.points) <= _MOST_DOTS for store in stores)
+    dots = all(len(store.points) <= _MAX_DOTS for store in stores)
     counts = regions_of(summary)
     held, led = [], []
     for store_id in sorted({store_id for each in counts for store_id in each.replicas}) if counts[1:] else ():

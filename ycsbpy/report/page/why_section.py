@@ -108,14 +108,14 @@ def _bar(breakdown: Breakdown) -> str:
 def key_map_section(summary: Summary) -> str:
     """Render the heat map of requests by key range and time. Adjacent cells of one shade are merged."""
     keys = summary.diagnosis.keys if summary.diagnosis else None
-    most = max((rate for column in keys.rates for rate in column), default=0.0) if keys else 0.0
-    if keys is None or not most or keys.ends_s[-1] <= 0:
+    max_rate = max((rate for column in keys.rates for rate in column), default=0.0) if keys else 0.0
+    if keys is None or not max_rate or keys.ends_s[-1] <= 0:
         return ""
     rows, end_s = len(keys.first_keys), keys.ends_s[-1]
     paths = [""] * (_SHADES + 1)
     for (begin, end), column in zip(pairwise((0.0, *keys.ends_s)), keys.rates, strict=True):
         row = 0
-        for shade, group in groupby(math.ceil(rate / most * _SHADES) for rate in column):
+        for shade, group in groupby(math.ceil(rate / max_rate * _SHADES) for rate in column):
             height = len([*group])
             paths[shade] += f"M{begin:g} {row}H{end:g}v{height}H{begin:g}z"
             row += height
@@ -130,7 +130,7 @@ def key_map_section(summary: Summary) -> str:
     hottest += [f"the key {key} got {share:.0%}" for key, share in keys.hot_keys[:1] if share * keys.samples >= 10]
     return (
         f"<h2>Requests by key range</h2>\n<p class=soft>Each row is a range of keys. The strongest colour is "
-        f"{per_second(most)} requests per second. Of {counted(keys.samples, 'sampled request')}, "
+        f"{per_second(max_rate)} requests per second. Of {counted(keys.samples, 'sampled request')}, "
         f"{escape(', and '.join(hottest))}.</p>\n"
         f'<figure class="keymap"><svg height="{height}">{labels}</svg>'
         f'<svg class="cells" height="{height}" viewBox="0 0 {end_s:g} {rows}" preserveAspectRatio="none" role="img" '

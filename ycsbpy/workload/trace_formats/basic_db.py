@@ -9,8 +9,8 @@ from functools import lru_cache
 from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
+    MAX_LISTED_NAMES,
     MAX_SCAN,
-    MOST_LISTED,
     LineFormat,
     Request,
     checked_key,
@@ -34,7 +34,7 @@ _FORMS = {
 }
 _OTHER_OUTPUT = re.compile(r'[*"\[#]|\S+ +- Takes|Run finished|Using request')
 _FIELD = re.compile(r"([\w.-]{0,1024}?)([0-9]{0,9})")
-_LONGEST_FIELD = 1024 + 9
+_MAX_FIELD_NAME_LENGTH = 1024 + 9
 
 
 def is_basic_db(line: str) -> bool:
@@ -63,7 +63,7 @@ class BasicDb(LineFormat):
         kind, scan_length = word.upper(), int(count) if count else 1
         if bool(count) != (kind == "SCAN") or scan_length > MAX_SCAN:
             raise _unexpected(kind)
-        if len(self._tables) <= MOST_LISTED:
+        if len(self._tables) <= MAX_LISTED_NAMES:
             self._tables.add(table)
         fields, values = None, None
         if kind in ("INSERT", "UPDATE"):
@@ -80,7 +80,7 @@ class BasicDb(LineFormat):
 
 
 def _values(kind: str, text: str) -> dict[str, bytes]:
-    first_field, equals, _ = text[: _LONGEST_FIELD + 1].partition("=")
+    first_field, equals, _ = text[: _MAX_FIELD_NAME_LENGTH + 1].partition("=")
     if not equals or (beginning_of_field := _beginning_of_fields(first_field)) is None:
         raise _unexpected(kind)
     parts = iter(beginning_of_field.split(f" {text}"))

@@ -45,8 +45,8 @@ _KINDS = {
     **dict.fromkeys(("append", "prepend", "incr", "decr"), int(OpKind.UPDATE)),
     "delete": int(OpKind.DELETE),
 }
-_MOST_REPEATS = 1_000_000
-_MOST_REMEMBERED, _LONGEST_REMEMBERED = 4096, 32
+_MAX_OP_COUNT = 1_000_000
+_MAX_CACHED_CELLS, _MAX_CACHED_CELL_LENGTH = 4096, 32
 _Number = TypeVar("_Number")
 _PADDING = b"."
 """The byte that pads a key to its recorded size. With CacheLib's zero padding, the keys 1 and 10 would collide."""
@@ -79,10 +79,10 @@ class CacheCsv(LineFormat):
         places = {_meaning(column): place for place, column in enumerate(columns)}
         self._key, self._op = places["key"], places["op"]
         self._time = self._column(places.get("optime"), self._seconds)
-        self._size = self._column(places.get("size"), partial(_whole, most=MAX_ROW_BYTES))
-        self._key_size = self._column(places.get("keysize"), partial(_whole, most=MAX_KEY_BYTES))
-        self._ttl = self._column(places.get("ttl"), partial(_whole, most=MAX_TTL))
-        self._count = self._column(places.get("opcount"), partial(_whole, most=_MOST_REPEATS, default=1))
+        self._size = self._column(places.get("size"), partial(_whole, maximum=MAX_ROW_BYTES))
+        self._key_size = self._column(places.get("keysize"), partial(_whole, maximum=MAX_KEY_BYTES))
+        self._ttl = self._column(places.get("ttl"), partial(_whole, maximum=MAX_TTL))
+        self._count = self._column(places.get("opcount"), partial(_whole, maximum=_MAX_OP_COUNT, default=1))
         self._has_times = "optime" in places
 
     def requests(self, line: str, number: int) -> list[Request]:
@@ -142,20 +142,20 @@ class _Column(dict[str, _Number]):
 
     def __missing__(self, cell: str) -> _Number:
         number = self._parse(cell)
-        if len(self) == _MOST_REMEMBERED:
+        if len(self) == _MAX_CACHED_CELLS:
             self.clear()
-        if len(cell) <= _LONGEST_REMEMBERED:
+        if len(cell) <= _MAX_CACHED_CELL_LENGTH:
             self[cell] = number
         return number
 
 
-def _whole(column: str, cell: str, most: int, default: int = 0) -> int:
+def _whole(column: str, cell: str, maximum: int, default: int = 0) -> int:
     try:
         number = int(cell.removesuffix(".0"))
     except ValueError:
         number = _spelled_otherwise(cell) if cell.strip() else default
-    if not 0 <= number <= most:
-        raise _unexpected(column, cell, f"a whole number from 0 to {most}")
+    if not 0 <= number <= maximum:
+        raise _unexpected(column, cell, f"a whole number from 0 to {maximum}")
     return number
 
 

@@ -17,10 +17,10 @@ from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
+    MAX_LISTED_NAMES,
     MAX_SCAN,
     MAX_TIME,
     MAX_TTL,
-    MOST_LISTED,
     LineFormat,
     Request,
     checked_key,
@@ -77,7 +77,7 @@ class OwnFormat(LineFormat):
         except (ValueError, OverflowError, RecursionError):
             pass
         members = json_object(line)
-        if len(self._unknown) <= MOST_LISTED:
+        if len(self._unknown) <= MAX_LISTED_NAMES:
             self._unknown |= {name: self._unknown.get(name, number) for name in members if name not in _KNOWN}
         return [self._request(members, line, number)]
 
@@ -124,23 +124,23 @@ def _encoded(text: str, as_bytes: bool) -> bytes:
         raise ValueError("a \\uXXXX escape is only one half of a surrogate pair; write both halves") from None
 
 
-def _number(members: dict[str, Any], name: str, least: float, most: float, expected: str) -> float | None:
+def _number(members: dict[str, Any], name: str, least: float, maximum: float, expected: str) -> float | None:
     if (value := members.get(name)) is None:
         return None
     try:
         number = float(value) if type(value) in (float, int, str) else math.nan
     except ValueError:
         number = math.nan
-    if not least <= number <= most:
+    if not least <= number <= maximum:
         raise unexpected(members, name, expected)
     return number
 
 
-def _whole(members: dict[str, Any], name: str, most: int) -> int | None:
-    if type(value := members[name]) is int and 0 <= value <= most:
+def _whole(members: dict[str, Any], name: str, maximum: int) -> int | None:
+    if type(value := members[name]) is int and 0 <= value <= maximum:
         return value
-    expected = f"a whole number from 0 to {most}"
-    number = _number(members, name, 0, most, expected)
+    expected = f"a whole number from 0 to {maximum}"
+    number = _number(members, name, 0, maximum, expected)
     if number is not None and not number.is_integer():
         raise unexpected(members, name, expected)
     return None if number is None else int(number)

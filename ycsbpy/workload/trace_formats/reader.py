@@ -23,9 +23,9 @@ __all__ = ["FilePath", "TraceReader", "TraceStream", "files_of"]
 
 FilePath = str | os.PathLike[str]
 
-_LONGEST_LINE = 65 * MIB  # the largest record, with its names
-_LONGEST_PREAMBLE = MIB
-_MOST_TITLES = 100
+_MAX_LINE_BYTES = 65 * MIB  # the largest record, with its names
+_MAX_PREAMBLE_BYTES = MIB
+_MAX_LINES_BEFORE_HEADER = 100
 _EXPECTED = (
     'not a trace; expected lines like {"kind": "read", "key": "a"}, '
     "Twitter's CSV (time,key,key size,value size,client,operation,TTL), "
@@ -110,7 +110,7 @@ class _TraceFile:
 
     def __init__(self, path: FilePath, table: str) -> None:
         self.name = file_name(path)
-        self._lines = numbered_lines(path, _LONGEST_LINE)
+        self._lines = numbered_lines(path, _MAX_LINE_BYTES)
         self.formats, self._first = self._recognised(table)
         self.is_empty = True
 
@@ -151,10 +151,10 @@ class _TraceFile:
                 return [BasicDb(table)], first[-1:]
             if line.lstrip().startswith("{"):
                 return [OwnFormat(self.name)], first
-            if (size := size + len(line) + 16) > _LONGEST_PREAMBLE:
+            if (size := size + len(line) + 16) > _MAX_PREAMBLE_BYTES:
                 other = first
                 break
-            if count < _MOST_TITLES and (found := csv_format(line)) is not None:
+            if count < _MAX_LINES_BEFORE_HEADER and (found := csv_format(line)) is not None:
                 return [found], [] if found.has_header else first
             if not line.startswith(("#", "sep=")):
                 other = first[:1]

@@ -13,10 +13,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
 __all__ = [
+    "MAX_LISTED_NAMES",
     "MAX_SCAN",
     "MAX_TIME",
     "MAX_TTL",
-    "MOST_LISTED",
     "LineFormat",
     "Request",
     "checked_key",
@@ -28,7 +28,7 @@ __all__ = [
 MAX_TIME = 1e19
 MAX_TTL = 2**32 - 1
 MAX_SCAN = 2**31 - 1
-MOST_LISTED = 8
+MAX_LISTED_NAMES = 8
 
 Details = tuple[list[str] | None, dict[str, bytes] | None, int]
 """The fields to read, the values to write, and the length of a scan."""
@@ -84,4 +84,4 @@ def checked_key(key: bytes) -> bytes:
 def listed(names: Iterable[str]) -> str:
     """Format names as a truncated, comma-separated list for a message."""
     shown = [printable(name, 40) for name in names]
-    return ", ".join(shown[:MOST_LISTED]) + ", …" * (len(shown) > MOST_LISTED)
+    return ", ".join(shown[:MAX_LISTED_NAMES]) + ", …" * (len(shown) > MAX_LISTED_NAMES)

@@ -197,7 +197,7 @@ def test_a_lost_connection_is_counted_and_made_again(server):
 
 @on_one
 def test_a_result_has_a_limit(server, monkeypatch):
-    monkeypatch.setattr("ycsbpy.databases.redis.channels.MOST_RESULT_BYTES", 1 << 20)
+    monkeypatch.setattr("ycsbpy.databases.redis.channels.MAX_RESULT_BYTES", 1 << 20)
     for script, text in (
         ("return string.rep('x', 2000000)", "a result has more than 1 MiB"),
         ("local all = {} for i = 1, 40000 do all[i] = i end return all", "a result has more than 1 MiB"),

@@ -268,7 +268,7 @@ def test_values_in_the_text_get_a_warning(server):
 
 
 def test_a_result_has_a_limit(server, monkeypatch):
-    monkeypatch.setattr("ycsbpy.databases.sql.channels.MOST_RESULT_BYTES", 1 << 20)
+    monkeypatch.setattr("ycsbpy.databases.sql.channels.MAX_RESULT_BYTES", 1 << 20)
     summary, _ = perform(server, lambda db: db.sql("SELECT REPEAT('x', 2000000)"), transaction=True)
     assert [(error.error, summary.accounting.failed) for error in summary.errors] == [("result_too_large", 1)]
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "COMPARISONS",
-    "MOST_VALUES",
+    "MAX_PARAMETERS",
     "MYSQL",
     "POSTGRES",
     "Effect",
@@ -101,7 +101,7 @@ _EFFECTS = {
 _INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
 """The leading keywords of TiDB's and MySQL's table verification statements. They only read, and some cannot be
 prepared."""
-MOST_VALUES = 65_535
+MAX_PARAMETERS = 65_535
 _MAX_SHORT_TEXTS, _MAX_LONG_TEXTS, _SHORT_TEXT_LENGTH = 25_000, 2000, 200
 _MYSQL_PLACEHOLDER = "\0"
 """The internal placeholder character for MySQL. It must match ``kPlaceholder`` in
@@ -133,8 +133,8 @@ def _parse(text: str, syntax: Syntax) -> Parsed:
     effect = _effect(words)
     marks = [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
     order = [int(mark["mark"]) - 1 for mark in marks]
-    if len(order) > MOST_VALUES or set(order) != set(range(len(set(order)))):
-        raise UsageError(f"db.sql: number the placeholders from $1 without a gap, up to ${MOST_VALUES}")
+    if len(order) > MAX_PARAMETERS or set(order) != set(range(len(set(order)))):
+        raise UsageError(f"db.sql: number the placeholders from $1 without a gap, up to ${MAX_PARAMETERS}")
     if syntax.is_mysql:
         starts, ends = [0, *(mark.end() for mark in marks)], [*(mark.start() for mark in marks), len(text)]
         text = _MYSQL_PLACEHOLDER.join(text[start:end] for start, end in zip(starts, ends, strict=True))

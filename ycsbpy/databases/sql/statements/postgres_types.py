@@ -91,7 +91,7 @@ class _DescribeResult(NamedTuple):
 class MarkTypes:
     """The PostgreSQL parameter types chosen for one statement, shared by all connections."""
 
-    longest_wait_s = 0.5
+    max_wait_s = 0.5
     """The maximum wait for another connection's type lookup, which may be blocked by a lock that the waiting connection
     holds."""
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = ["changes_session", "restarts_transaction"]
 
-_MOST_PIECES = 12
+_MAX_LEADING_TOKENS = 12
 _CHAINED_COMMIT = re.compile(r"(commit|end) (work |transaction )?and chain\b")
 _BEGIN = re.compile(r"begin\b(?! not atomic)|start transaction\b")
 _SETTING = re.compile(
@@ -40,4 +40,4 @@ def changes_session(text: str, syntax: Syntax) -> bool:
 
 def _beginning(text: str, syntax: Syntax) -> str:
     """Return a statement's first tokens in lower case, separated by spaces and without comments."""
-    return " ".join(piece[0] for piece in islice(split_pieces(text, syntax), _MOST_PIECES)).lower()
+    return " ".join(piece[0] for piece in islice(split_pieces(text, syntax), _MAX_LEADING_TOKENS)).lower()

@@ -15,7 +15,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.statements.mysql_zones import find_marks_in_utc
-from ycsbpy.databases.sql.statements.parsing import MOST_VALUES, Place
+from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, Place
 from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS, MICROSECOND
 
 if TYPE_CHECKING:
@@ -34,8 +34,8 @@ _PLAIN, _MOMENT, _INTERVAL = "{}", "CONVERT_TZ({}, '+00:00', @@session.time_zone
 """The placeholder templates for an ordinary value, an aware datetime and an interval."""
 _NOT = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
 _CONDITION = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
-_LONGEST_EXACT_LIST = 16
-_MOST_SHAPES = 256
+_MAX_UNPADDED_LIST_LENGTH = 16
+_MAX_CACHED_VARIANTS = 256
 
 
 class _Use(Enum):
@@ -111,7 +111,7 @@ class Shapes:
 
     def _shaped(self, shapes: tuple[Shape, ...]) -> _Shaped:
         if shapes not in self._known:
-            if len(self._known) >= _MOST_SHAPES:
+            if len(self._known) >= _MAX_CACHED_VARIANTS:
                 self._known.clear()
             self._known[shapes] = self._make_shaped(shapes)
         return self._known[shapes]
@@ -154,8 +154,8 @@ class Shapes:
             else:
                 pieces += self._text[written : mark.start], *new_marks
                 written = mark.end
-        if count > MOST_VALUES:
-            raise TypeError(f"the lists for IN have more than the {MOST_VALUES:,} values that a statement can have")
+        if count > MAX_PARAMETERS:
+            raise TypeError(f"the lists for IN have more than the {MAX_PARAMETERS:,} values that a statement can have")
         return "".join(pieces) + self._text[written:], first_marks
 
     def _rest_of_list(self, marks: Sequence[str], mark: Mark) -> str:
@@ -197,10 +197,10 @@ def _use_at(mark: Mark, shape: Shape) -> tuple[_Use, Sequence[str]]:
 def _items(items: Sequence[Any], width: int) -> Sequence[object]:
     """Flatten an ``IN`` list into parameters. A long list is padded to a round length by repeating its last item, which
     limits the number of prepared statements."""
-    if len(items) > _LONGEST_EXACT_LIST:
+    if len(items) > _MAX_UNPADDED_LIST_LENGTH:
         step = 1 << (len(items).bit_length() - 3)
         missing = -len(items) % step
-        if (len(items) + missing) * width <= MOST_VALUES // 2:
+        if (len(items) + missing) * width <= MAX_PARAMETERS // 2:
             items = [*items, *[items[-1]] * missing]
     if width == 1:
         types = set(map(type, items))

@@ -52,18 +52,18 @@ class _Fate(NamedTuple):
 class Pauses:
     """Exponential backoff with jitter for retrying a request that a lock blocks."""
 
-    def __init__(self, first_s: float, longest_s: float = 3.0) -> None:
+    def __init__(self, first_s: float, max_s: float = 3.0) -> None:
         self._next_s = first_s
-        self._longest_s = longest_s
+        self._max_s = max_s
 
-    async def wait(self, at_most_ms: int, lock: kvrpcpb.LockInfo, deadline: float) -> None:
+    async def wait(self, max_ms: int, lock: kvrpcpb.LockInfo, deadline: float) -> None:
         """Sleep for the next backoff interval. Raises ``CallFailed`` if that would pass the deadline."""
-        seconds = min((0.5 + random.random() / 2) * self._next_s, at_most_ms / 1000)  # noqa: S311
+        seconds = min((0.5 + random.random() / 2) * self._next_s, max_ms / 1000)  # noqa: S311
         if asyncio.get_running_loop().time() + seconds >= deadline:
             reason = f"the lock of transaction {lock.lock_version} was not removed in time"
             raise CallFailed([Failure("locked", Proof.ATTEMPT_DEAD, reason)])
         await asyncio.sleep(seconds)
-        self._next_s = min(2 * self._next_s, self._longest_s)
+        self._next_s = min(2 * self._next_s, self._max_s)
 
 
 def check_key_error(answer: Any) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.errors import key_failure
 from ycsbpy.databases.tikv.lock_questions import LockState
-from ycsbpy.databases.tikv.region_calls import MOST_SCANNED, Call, CallFailed
+from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, Call, CallFailed
 from ycsbpy.databases.tikv.txn.locks import Pauses
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -64,7 +64,7 @@ class Snapshot:
         pairs: list[tuple[bytes, bytes]] = []
         pauses = Pauses(_FIRST_PAUSE_S)
         while len(pairs) < count and start < end:
-            left = min(count - len(pairs), MOST_SCANNED)
+            left = min(count - len(pairs), MAX_SCAN_ROWS)
             request = partial(
                 kvrpcpb.ScanRequest,
                 context=self._context(),

@@ -26,11 +26,11 @@ MAX_TS = 2**64 - 1
 """A timestamp later than any that PD can issue."""
 
 _COUNTER_BITS = 18
-_MOST = 10_000
+_MAX_BATCH_SIZE = 10_000
 """The maximum number of timestamps in one request."""
 _ANSWER_S = 3.0
 _FIRST_PAUSE_S = 0.01
-_LONGEST_PAUSE_S = 0.5
+_MAX_BACKOFF_S = 0.5
 
 
 def ms_between(earlier: int, later: int) -> int:
@@ -80,7 +80,7 @@ class Timestamps:
     async def _ask_while_needed(self) -> None:
         pause = _FIRST_PAUSE_S
         while self._waiting:
-            group, self._waiting = self._waiting[:_MOST], self._waiting[_MOST:]
+            group, self._waiting = self._waiting[:_MAX_BATCH_SIZE], self._waiting[_MAX_BATCH_SIZE:]
             try:
                 async with asyncio.timeout(_ANSWER_S):
                     last = await self._ask(len(group))
@@ -98,7 +98,7 @@ class Timestamps:
             await self._disconnect()
             self._client.forget_leader()
             await asyncio.sleep(pause)
-            pause = min(2 * pause, _LONGEST_PAUSE_S)
+            pause = min(2 * pause, _MAX_BACKOFF_S)
 
     async def _ask(self, count: int) -> int:
         """Request ``count`` timestamps from PD, and return the largest."""
