@@ -85,8 +85,8 @@ def skewed(draw: Draw, mask: int, shift: int, count: int) -> int:
     return ((draw.between(0, mask) | draw.uniform(count)) + shift) % count + 1
 
 
-def text(draw: Draw, shortest: int, max_length: int) -> str:
-    return draw.text(draw.between(shortest, max_length))
+def text(draw: Draw, min_length: int, max_length: int) -> str:
+    return draw.text(draw.between(min_length, max_length))
 
 
 def description(draw: Draw) -> str:

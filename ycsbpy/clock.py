@@ -25,7 +25,7 @@ if TYPE_CHECKING or sys.platform == "linux":
 __all__ = ["NS_PER_SECOND", "Clock", "SystemClock"]
 
 NS_PER_SECOND = 1_000_000_000
-_LEAST_GAP_NS = 150_000
+_MIN_WAKEUP_INTERVAL_NS = 150_000
 """The minimum time between two timer wake-ups. A wake-up costs as much CPU as several operations, so one wake-up per
 operation would saturate a thread at a fraction of its possible rate."""
 
@@ -109,7 +109,7 @@ class _LoopAlarm:
             heapq.heappop(self._sleepers)
         if not self._sleepers:
             return
-        earliest = max(self._sleepers[0][0], self._fired_ns + _LEAST_GAP_NS)
+        earliest = max(self._sleepers[0][0], self._fired_ns + _MIN_WAKEUP_INTERVAL_NS)
         if self._armed_ns is not None and self._armed_ns <= earliest:
             return
         self._armed_ns = earliest

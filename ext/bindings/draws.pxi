@@ -30,14 +30,14 @@ cdef inline bint is_small(value, int64_t* number) noexcept:
     return not is_too_large and -SMALL < number[0] < SMALL
 
 
-cdef int64_t count_of(value, int64_t least, int64_t maximum, str name) except -1:
+cdef int64_t count_of(value, int64_t minimum, int64_t maximum, str name) except -1:
     cdef int64_t count
     try:
         count = integer_of(value, name)
     except OverflowError:
         count = -1
-    if count < least or count > maximum:
-        raise ValueError(f"{name} must be from {least} to {maximum:,}, not {value!r:.40}")
+    if count < minimum or count > maximum:
+        raise ValueError(f"{name} must be from {minimum} to {maximum:,}, not {value!r:.40}")
     return count
 
 

@@ -110,7 +110,7 @@ def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     ],
 )
 def test_the_statement_whose_time_differs_most(old, new, ending):
-    text = largest_change([Side.of("before", [recorded(old)]), Side.of("now", [recorded(new)])], least_factor=1.5)
+    text = largest_change([Side.of("before", [recorded(old)]), Side.of("now", [recorded(new)])], min_factor=1.5)
     assert text.endswith(ending)
     assert bool(text) == bool(ending)
 

@@ -82,7 +82,7 @@ _OF_OLTP = re.compile(
 )
 """Matches the sysbench options that are parameters of the ``oltp`` scenario."""
 _EXTRA_ARGUMENTS = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
-_LEAST_SIMILARITY = 0.82
+_MIN_SIMILARITY = 0.82
 
 
 def command_hint(word: str, commands: Collection[str]) -> str:
@@ -207,7 +207,7 @@ def _spelling_hint(word: str, known: Collection[str]) -> str:
     names, name = {each.lstrip("-"): each for each in known}, word.lstrip("-")
     meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_slip(name, each)]
     if len(meant) != 1:
-        meant = difflib.get_close_matches(name, names, n=1, cutoff=_LEAST_SIMILARITY)
+        meant = difflib.get_close_matches(name, names, n=1, cutoff=_MIN_SIMILARITY)
     return f'; did you mean "{names[meant[0]]}"?' if meant else ""
 
 

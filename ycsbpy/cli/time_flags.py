@@ -18,8 +18,8 @@ class TimeRange(click.FloatRange):
 
     name = "time"
 
-    def __init__(self, least: float = 0, maximum: float | None = None, *, unit: float = 1) -> None:
-        super().__init__(least, maximum)
+    def __init__(self, minimum: float = 0, maximum: float | None = None, *, unit: float = 1) -> None:
+        super().__init__(minimum, maximum)
         self._unit = unit
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:

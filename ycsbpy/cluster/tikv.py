@@ -49,7 +49,7 @@ KIB, MIB, GIB = 1 << 10, 1 << 20, 1 << 30
 UNITS = {"": 1, "B": 1} | {
     letter + more: KIB**power for power, letter in enumerate("KMGTP", 1) for more in ("", "B", "IB")
 }
-SMALLEST_REGION = 4 * KIB
+MIN_REGION_BYTES = 4 * KIB
 
 PD_CONFIG: dict[str, Any] = {
     "schedule": {
@@ -103,8 +103,8 @@ def parse_size(text: str) -> int:
     size = size_in_bytes(text)
     if size is None:
         raise UsageError(f"expected a size such as 16MB, not {text[:40]!r}")
-    if size < SMALLEST_REGION:
-        raise UsageError(f"the smallest Region size is {shown_size(SMALLEST_REGION)}, not {text.strip()}")
+    if size < MIN_REGION_BYTES:
+        raise UsageError(f"the smallest Region size is {shown_size(MIN_REGION_BYTES)}, not {text.strip()}")
     return size
 
 

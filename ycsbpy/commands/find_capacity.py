@@ -69,7 +69,7 @@ __all__ = ["RateSearch", "capacity_job", "capacity_search", "search_job", "valid
 _PROBE_SECONDS = 2
 _SPARE = 4
 """The headroom factor over the client count needed at low load. Clients are cheap, and latency grows with load."""
-_FEWEST_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
+_MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _ALL_BUSY, _AS_FAST = 0.95, 1.2
 _SAME_RATE = 1.005
 _WIDE = 1.12
@@ -291,7 +291,7 @@ class _Steps:
         self._accepted = plan.clients
         """The highest client count that the database has accepted; initially the configured count."""
         self._run = run
-        self.clients = max(plan.clients, _FEWEST_CLIENTS)
+        self.clients = max(plan.clients, _MIN_CLIENTS)
         self._plan = replace(
             plan,
             count=None,

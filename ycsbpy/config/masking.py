@@ -86,7 +86,7 @@ _PART_OF_VALUE, _PART_OF_TEXT = re.compile(r"(?:://)?((?>(?!://).)++)"), re.comp
 _NAME_OF_SECRET = re.compile(r"[a-z]+(?:[._][a-z]+)+")
 _PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
 _CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
-_SHORTEST = 4
+_MIN_SECRET_LENGTH = 4
 """The minimum length for masking a secret wherever it occurs.
 
 Shorter secrets would match unrelated text, so they are masked only by property name or position in an address.
@@ -145,11 +145,11 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
     found = [text[begin:end] for begin, end in places]
     found += [piece for one in found for piece in re.split("[/?#@:&=,]", one)]  # URL parsers quote these pieces
     for value in (*found, text.strip()) if secret or is_secret(name, text) else found:
-        if len(value) >= _SHORTEST and value.lower() not in ("true", "false", "none"):
+        if len(value) >= _MIN_SECRET_LENGTH and value.lower() not in ("true", "false", "none"):
             raw = value.encode(errors="replace")
             escaped = (repr(value)[1:-1], repr(raw)[2:-1], json.dumps(value)[1:-1])
             forms = (value, unquote(value), quote(raw, safe=""), quote_plus(raw), *escaped)
-            _known.update(form for form in forms if len(form) >= _SHORTEST)
+            _known.update(form for form in forms if len(form) >= _MIN_SECRET_LENGTH)
 
 
 def masked(name: str, text: str) -> str:
@@ -233,7 +233,7 @@ def _without_beginnings(text: str) -> str:
     *parts, last = re.split(r"""(['"]?…)""", text)
     for place in range(0, len(parts), 2):
         part = parts[place]
-        sizes = (n for one in tuple(_known) for n in range(_SHORTEST, len(one)) if part.endswith(one[:n]))
+        sizes = (n for one in tuple(_known) for n in range(_MIN_SECRET_LENGTH, len(one)) if part.endswith(one[:n]))
         if size := max(sizes, default=0):
             parts[place] = part[:-size] + MASK
     return "".join([*parts, last])

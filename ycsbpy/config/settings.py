@@ -57,7 +57,7 @@ MAX_ROW_BYTES = 64 * 2**20
 MAX_BATCH_BYTES = 256 * 2**20
 _DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
 _MAX_WAIT_DAYS = 30
-_LEAST_TARGET = 0.001  # operations per second
+_MIN_TARGET_RATE = 0.001  # operations per second
 _HOST_PORT = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>[0-9]{1,5})")
 
 
@@ -225,8 +225,8 @@ class RunSettings:
         stages, warnings = _stages(config, command)
         operations = _records_to_load(config) if command == "load" else _operations_to_run(config, staged=bool(stages))
         target = config.number("target")
-        if 0 < target < _LEAST_TARGET:
-            raise config.error("target", f"{shown(target)} is too small; the minimum is {_LEAST_TARGET} per second")
+        if 0 < target < _MIN_TARGET_RATE:
+            raise config.error("target", f"{shown(target)} is too small; the minimum is {_MIN_TARGET_RATE} per second")
         paced = paced or bool(target or stages)
         latency, latency_warnings = _latency(config, paced=paced)
         warnings += [*latency_warnings, *_warnings_without_effect(config, paced=paced)]
@@ -594,19 +594,19 @@ def _check_key_length(config: Config) -> None:
 def _min_key_length(config: Config) -> int:
     """Check ``minkeylength`` and ``maxkeylength``, and return the length of the shortest keys; 0 if neither is set."""
     name = "minkeylength" if config.integer("minkeylength") else "maxkeylength"
-    least, max_length = config.integer(name), config.integer("maxkeylength")
-    if least > max_length:
+    min_length, max_length = config.integer(name), config.integer("maxkeylength")
+    if min_length > max_length:
         raise clash(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
     if len(config.text("table").encode()) + 1 + max_length > _max_key_bytes(config):
         raise config.error("maxkeylength", f"with the table's name, keys would exceed {_max_key_bytes(config)} bytes")
     last = max(0, config.integer("recordcount") - 1)
     digits = len(str(last)) if config.text("insertorder") == "ordered" else _DIGITS
     needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))
-    if 0 < least < needed:
+    if 0 < min_length < needed:
         hint = "shorter keys need a shorter keyprefix or zeropadding, or insertorder=ordered"
-        error = config.error(name, f"is {least}, but the prefix and the number take {needed} bytes; {hint}")
+        error = config.error(name, f"is {min_length}, but the prefix and the number take {needed} bytes; {hint}")
         raise error_about(("keyprefix", "zeropadding", "insertorder"), error)
-    return least
+    return min_length
 
 
 def _field_lengths(config: Config) -> LengthHistogram | None:

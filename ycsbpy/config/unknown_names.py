@@ -29,7 +29,7 @@ _OTHER_WORDS = {
     "tikv.type": ("mode",),
     "tikv.conncount": ("connections",),
 }
-_LEAST_SIMILARITY = 0.7
+_MIN_SIMILARITY = 0.7
 """The minimum similarity for a suggestion. Below it, names share only a few letters, like ``smile`` and ``silence``."""
 _TYPO_SIMILARITY = 0.85
 _SEPARATOR = re.compile(r"[._-]")
@@ -93,7 +93,7 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
     if meant := meant_property(name, table):
         return f'; did you mean "{meant}"?'
     known = [entry.name for entry in table.values() if not entry.name.endswith(".*")]
-    return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_LEAST_SIMILARITY))
+    return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_MIN_SIMILARITY))
 
 
 def hint_for_argument(name: str) -> str:

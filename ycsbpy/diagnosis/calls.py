@@ -26,7 +26,7 @@ _TAKING = {
     Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
 }
 _ON_DOCUMENTS = re.compile(r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )")
-_LEAST_NAMED_SHARE = 0.2
+_MIN_HEADLINE_FRACTION = 0.2
 _SHORT_TEXT = 40
 
 
@@ -137,7 +137,7 @@ def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collectio
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if call is None or call.share < _LEAST_NAMED_SHARE or NOTES in call.text:  # skip metadata queries
+        if call is None or call.share < _MIN_HEADLINE_FRACTION or NOTES in call.text:  # skip metadata queries
             return None
     if call.text in ("", OTHER_STATEMENTS):
         return None

@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.rules import store_causes
 from ycsbpy.diagnosis.server_figures import ServerMetrics
 from ycsbpy.diagnosis.server_rules import events, server_causes
 from ycsbpy.diagnosis.server_time import server_time
-from ycsbpy.measure.diagnosis import IN_CLIENT, SHORTEST_S, Diagnosis, counters_of
+from ycsbpy.measure.diagnosis import IN_CLIENT, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import later_by
 from ycsbpy.ops import TOTAL
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
 __all__ = ["diagnose", "diagnose_again", "diagnose_merged"]
 
-_FEWEST_OPERATIONS = 30
-_FEWEST_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
+_MIN_OPERATIONS = 30
+_MIN_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
 """The minimum sample for diagnosing slow calls: this many calls, with this much total waiting time."""
 _SCRAPED_S = 2.0
 """The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
@@ -139,10 +139,10 @@ def diagnose_merged(
 
 def _is_short(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
-    if not run.breakdowns or run.summary.seconds < SHORTEST_S or not run.service_ns:
+    if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.service_ns:
         return True
     has_slow_calls = few_slow_calls_are_enough and run.in_flight * run.summary.seconds >= _LONG_WAITING_S
-    return samples < (_FEWEST_SLOW_CALLS if has_slow_calls else _FEWEST_OPERATIONS)
+    return samples < (_MIN_SLOW_CALLS if has_slow_calls else _MIN_OPERATIONS)
 
 
 def _late_kinds(summary: Summary) -> list[str]:
@@ -194,8 +194,8 @@ def _missing(run: PhaseMetrics) -> str:
 
 
 def _lacks(store: Store) -> list[str]:
-    is_idle = store.figures.get("requests", 0) < _FEWEST_OPERATIONS
-    syncs = sum(map(store.count, WRITES)) >= _FEWEST_OPERATIONS and store.config.get("raftstore.sync-log") != "false"
+    is_idle = store.figures.get("requests", 0) < _MIN_OPERATIONS
+    syncs = sum(map(store.count, WRITES)) >= _MIN_OPERATIONS and store.config.get("raftstore.sync-log") != "false"
     has = {
         "/config": store.config,
         "tikv_server_cpu_cores_quota": store.cores,

@@ -80,7 +80,7 @@ def _round_trips(calls: Sequence[Call], server: ServerMetrics) -> float:
     if not calls:
         return 0.0
     summary, first = server.run.summary, calls[0]
-    least = 1.0
+    min_trips = 1.0
     max_trips = (
         server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
     )
@@ -91,9 +91,9 @@ def _round_trips(calls: Sequence[Call], server: ServerMetrics) -> float:
         )  # pipelines
         if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
             max_trips = sum(each.count for each in counts.statements.values()) / first.operations
-        least = min(
+        min_trips = min(
             max_trips, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations
         )  # calls at once
     if server.round_trip_ns < FAR_NS:
-        return least
-    return max(least, min(max_trips, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))
+        return min_trips
+    return max(min_trips, min(max_trips, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))

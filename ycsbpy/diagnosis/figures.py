@@ -134,8 +134,8 @@ class PhaseMetrics:
         """The statements of the operation types in ``focus``, or else of types with a notable fraction of the time."""
         if self.focus:
             return [call for call in self.calls if call.operation in self.focus]
-        least_ns = _NOTABLE_OPERATION * self.service_ns * self.operations
-        return [call for call in self.calls if call.operation_ns >= least_ns]
+        min_ns = _NOTABLE_OPERATION * self.service_ns * self.operations
+        return [call for call in self.calls if call.operation_ns >= min_ns]
 
     @property
     def round_trip_ns(self) -> float:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import MEETING_OR_OTHERS, NOTABLE, share_text, suspects
-from ycsbpy.diagnosis.server_figures import FEWEST
+from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LOCKS, PART_OF, Activity
 from ycsbpy.runner.contention import failed_by_conflicts, lost_attempts
@@ -94,7 +94,7 @@ def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
     others = ended - deadlocks if "deadlocks" in counters.growth else round(counters.of("serialization_failures"))
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
-    is_frequent = bool(lost) or failed >= max(FEWEST, run.operations / 10)
+    is_frequent = bool(lost) or failed >= max(MIN_EVENTS, run.operations / 10)
     if deadlocks >= max(1, others) and (is_frequent or _stalled_ns(server, deadlocks) >= NOTABLE * run.all_ns):
         advice = "Let all transactions lock their rows in the same order"
         return "Deadlocks", [f"the server ended {counted(deadlocks, 'deadlock')}", *facts], advice
@@ -108,7 +108,7 @@ def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")
     repeated = counters.of("conflicts") * server.own_share
-    if server.writes and repeated >= max(FEWEST, NOTABLE * server.writes * server.records / run.operations):
+    if server.writes and repeated >= max(MIN_EVENTS, NOTABLE * server.writes * server.records / run.operations):
         facts.append(f"{counted(server.writes, 'write')} met {repeated:,.0f} write conflicts")
     return "Contention" if facts else "", facts, ""
 
@@ -151,7 +151,7 @@ def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, 
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)
     scanned = sum(server.counters.by_name("scanned_rows").values()) / run.operations
-    if kind is Activity.ROW_LOCK and max(rows, scanned / FEWEST) > _FEW_ROWS:
+    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_EVENTS) > _FEW_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
         return evidence, suspects("an engine such as MyISAM", "a procedure that locks it", test="See the schema")

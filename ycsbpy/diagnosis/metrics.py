@@ -196,7 +196,7 @@ class _RocksdbGrowth:
 class Growth:
     """Accumulates the increases of one store's metrics between scrapes, in constant memory."""
 
-    SHORTEST_S = 0.5
+    MIN_INTERVAL_S = 0.5
     """The minimum interval between scrapes. Each thread's CPU time has a resolution of only 10 ms."""
 
     def __init__(self, max_points: int = 240) -> None:
@@ -208,7 +208,7 @@ class Growth:
 
     def add(self, at_s: float, scraped: Mapping[str, float], doubt_s: float = 0.0) -> None:
         """Add a scrape, taken within ``doubt_s`` of ``at_s``. The time around a restart does not count."""
-        if self._totals and at_s - self._totals[-1].at_s < self.SHORTEST_S:
+        if self._totals and at_s - self._totals[-1].at_s < self.MIN_INTERVAL_S:
             return
         self._grown["doubt_s"] = max(self._grown["doubt_s"], doubt_s)
         last, self._last = self._last, scraped

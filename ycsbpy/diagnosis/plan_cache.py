@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["low_hit_rates"]
 
-_FEWEST_MISSES, _LEAST_SHARE = 30, 0.1
+_MIN_MISSES, _MIN_MISS_RATIO = 30, 0.1
 _PLANNED_AGAIN = 2
 """The expected plan cache misses per plan and connection: the first use, and one after a load updates the
 statistics."""
@@ -42,7 +42,7 @@ def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...
         needless = max(uncacheable, misses - _PLANNED_AGAIN * plans * summary.clients)
         if counters.ddl_jobs:  # each step of a schema change invalidates the plans
             needless = uncacheable
-        if needless >= max(_FEWEST_MISSES, _LEAST_SHARE * executions):
+        if needless >= max(_MIN_MISSES, _MIN_MISS_RATIO * executions):
             reasons = [counters.why_uncacheable.get(words, "") for words in subjects if uncacheable >= needless / 2]
             found.append(LowHitRate(name, round(executions), round(1 - misses / executions, 4), max(["", *reasons])))
     return tuple(sorted(found, key=lambda low: (low.hit_rate - 1) * low.executions))

@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 
     Spent = dict[Call, dict[str, float]]
 
-__all__ = ["FEWEST", "TOLERANCE", "ServerMetrics"]
+__all__ = ["MIN_EVENTS", "TOLERANCE", "ServerMetrics"]
 
 TOLERANCE = 1.25
-FEWEST = 10
+MIN_EVENTS = 10
 """The minimum number of events from which a counter counts as evidence."""
-_FEWEST_HOLDERS = 3
+_MIN_LOCK_HOLDER_SAMPLES = 3
 _FULL_MACHINE = 0.95
 _SLOW_SYNC_WITHOUT_CORES_S = 0.01
 _FOR_A_CLIENT, _FOR_A_FAILURE = 8, 4
@@ -140,7 +140,7 @@ class ServerMetrics:
     def holder(self) -> str:
         """The most common activity of sessions that held locks, or an empty string if unknown."""
         holders = self.waits.holders
-        return max(holders, key=holders.__getitem__) if sum(holders.values()) >= _FEWEST_HOLDERS else ""
+        return max(holders, key=holders.__getitem__) if sum(holders.values()) >= _MIN_LOCK_HOLDER_SAMPLES else ""
 
     @property
     def commits(self) -> float:

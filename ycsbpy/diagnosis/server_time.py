@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.server_figures import FEWEST, TOLERANCE
+from ycsbpy.diagnosis.server_figures import MIN_EVENTS, TOLERANCE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_words import words_of
 from ycsbpy.measure.waits import PART_OF, Activity
@@ -28,7 +28,7 @@ __all__ = ["call_of_command", "calls_with_words", "is_of_driver", "server_time",
 
 Key = TypeVar("Key")
 
-_FEWEST_HITS = 5
+_MIN_SAMPLE_HITS = 5
 """The minimum number of session samples in a latency component. With fewer, a finding could be due to chance."""
 _OF_WRITES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
 _ONLY_WRITING = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
@@ -109,7 +109,7 @@ def _add_samples(spent: Spent, server: ServerMetrics) -> None:
     for wait in waits:
         hits[PART_OF[wait.activity]] += wait.hits
     for wait in waits:
-        if hits[PART_OF[wait.activity]] >= _FEWEST_HITS:
+        if hits[PART_OF[wait.activity]] >= _MIN_SAMPLE_HITS:
             calls = _candidates(server.run.calls, wait.activity, wait.statement)
             for call, ns in _shared(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
                 sampled[call][wait.activity] += ns
@@ -142,7 +142,7 @@ def timed_sync_ns(server: ServerMetrics) -> float:
     count = counters.of("syncs")
     if "syncs" not in counters.growth and server.run.is_whole:
         count = min(counters.of("most_syncs"), server.writes + server.others("requests"))
-    return counters.of("sync_s") / count * NS_PER_SECOND if count >= FEWEST else 0.0
+    return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_EVENTS else 0.0
 
 
 def _add_syncs(spent: Spent, server: ServerMetrics) -> None:

@@ -16,7 +16,7 @@ from ycsbpy.diagnosis import rules
 from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import NOTABLE, share_text, suspects
 from ycsbpy.diagnosis.metrics import READS
-from ycsbpy.diagnosis.server_figures import FEWEST
+from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
 from ycsbpy.measure.diagnosis import BEHIND_TIDB, IN_STORES, SLOW_STORES, Finding
 from ycsbpy.measure.store_facts import host_of
@@ -178,7 +178,7 @@ def _slow_store(server: ServerMetrics) -> Finding | None:
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [kind for kind in _COMPARED if store.count(f"tidb.{kind}") >= FEWEST / 2]
+        kinds = [kind for kind in _COMPARED if store.count(f"tidb.{kind}") >= MIN_EVENTS / 2]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
         usual_ns = sum(_usual_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
@@ -203,7 +203,7 @@ def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
     If they get few such requests, for example only for TiDB's system tables, only the network time is compared.
     """
     seen = f"tidb.{kind}"
-    if alike := [other for other in others if other.count(seen) >= max(FEWEST, store.count(seen) / 5)]:
+    if alike := [other for other in others if other.count(seen) >= max(MIN_EVENTS, store.count(seen) / 5)]:
         return median(other.mean_ns(seen) for other in alike)
     ways_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
@@ -225,7 +225,9 @@ def _hot_store(server: ServerMetrics) -> Finding | None:
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
     time = run.time_in(*BEHIND)
-    only_inserts = counters.of("inserts") >= max(FEWEST, _HOTSPOT_FRACTION * counters.of("requests") * server.own_share)
+    only_inserts = counters.of("inserts") >= max(
+        MIN_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.own_share
+    )
     if not (only_inserts and len(writes) > 1 and share >= _HOTSPOT_FRACTION and run.in_flight >= 2):
         store, _ = rules.overloaded(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:

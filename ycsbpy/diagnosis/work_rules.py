@@ -14,7 +14,7 @@ from ycsbpy.diagnosis.call_rules import MANY_BYTES
 from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import NOTABLE, suspects
 from ycsbpy.diagnosis.figures import stalled_ns
-from ycsbpy.diagnosis.server_figures import FEWEST
+from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.diagnosis.server_time import call_of_command, calls_with_words, is_of_driver
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
@@ -41,7 +41,7 @@ _MANY_ROWS = 3000
 """The minimum rows per call for reporting a scan. Fewer cost about as much as the call, and are rightly scanned."""
 _WASTEFUL = 10
 """The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
-_LEAST_ROW_NS, _MAX_ROW_NS = 15, 20_000
+_MIN_ROW_NS, _MAX_ROW_NS = 15, 20_000
 _MIN_INNODB_ROW_NS, _MIN_LOCKED_ROW_NS = 40, 100
 _SLOW_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
@@ -147,7 +147,7 @@ def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
     fastest_ns = call.fastest_operation_ns * call.share / call.per_operation - server.round_trip_ns
     worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
-    if worked_ns < rows / count * _LEAST_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
+    if worked_ns < rows / count * _MIN_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
         return False
     if "innodb_buffer_pool_size" in server.setup.settings and not _is_own_scan(server, call, rows / count, fastest_ns):
         return False
@@ -179,7 +179,7 @@ def _reads_no_rows(server: ServerMetrics, call: Call) -> bool:
 
 def _rows_of(call: Call, reads: _Reads) -> float:
     """Estimate the rows that a statement read. If the table is unknown, excess scans count for other statements."""
-    if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + FEWEST**2:
+    if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_EVENTS**2:
         return reads.rows * call.counts.count / reads.scans
     return reads.rows
 
@@ -284,8 +284,8 @@ def is_slow(server: ServerMetrics, call: Call, ns: float) -> bool:
         return False
     fastest_ns = call.fastest_operation_ns * call.operations * ns / call.operation_ns
     doubt = 4 if server.is_machine_full else 1
-    least_ns = _SLOW_NS * count
-    return fastest_ns >= least_ns * min(doubt, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= least_ns * max(
+    min_ns = _SLOW_NS * count
+    return fastest_ns >= min_ns * min(doubt, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= min_ns * max(
         2, doubt
     )
 

@@ -25,7 +25,7 @@ __all__ = ["HistoryFile", "check_history_settings", "check_recordable"]
 
 _NEEDED = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
 _WITHOUT = ("scanproportion", "deleteproportion")
-_SHORTEST = 8
+_MIN_FIELD_BYTES = 8
 """The minimum length in bytes at which random values can be assumed to be unique."""
 
 
@@ -48,8 +48,8 @@ def check_history_settings(config: Config) -> Config:
         raise config.error("batch.size", "--history records single calls; write 1")
     if WorkloadSettings.from_config(config).shards > 1:
         raise config.error("shard", "--history must record all writes, but each shard has only its own")
-    if config.integer("fieldlength") < _SHORTEST:
-        raise config.error("fieldlength", f"--history needs unique values; write at least {_SHORTEST}")
+    if config.integer("fieldlength") < _MIN_FIELD_BYTES:
+        raise config.error("fieldlength", f"--history needs unique values; write at least {_MIN_FIELD_BYTES}")
     return config
 
 

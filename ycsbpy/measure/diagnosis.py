@@ -28,7 +28,7 @@ CALL_RULES = (
 )
 """The diagnosis rules that blame a specific statement, command or key-value call."""
 
-SHORTEST_S = 0.95
+MIN_DIAGNOSED_DURATION_S = 0.95
 """The minimum duration of a phase for which bottlenecks are diagnosed, in seconds."""
 
 IN_STORES = {

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["has_outage", "no_answers", "total_stall_ns"]
 
 
-_SHORTEST_NS = 0.9 * NS_PER_SECOND
+_MIN_STALL_NS = 0.9 * NS_PER_SECOND
 _PAUSED_NS = 1.5 * NS_PER_SECOND
 """A window longer than this means that the client process itself was paused."""
 _USUAL_TIMES = 10
@@ -151,18 +151,18 @@ def _time(ns: int) -> str:
 
 
 def _find_stalls(summary: Summary) -> list[_Stall]:
-    least_wait_ns = 0.0 if any(error.error in _UNANSWERED for error in summary.errors) else _SHORTEST_NS
+    min_wait_ns = 0.0 if any(error.error in _UNANSWERED for error in summary.errors) else _MIN_STALL_NS
     waiting = {name: part.service for name, part in summary.series.items() if name != TOTAL}
-    waiting = {name: service for name, service in waiting.items() if service.max_ns >= least_wait_ns}
+    waiting = {name: service for name, service in waiting.items() if service.max_ns >= min_wait_ns}
     if not waiting:  # avoids scanning the many windows of a long run
         return []
     fastest_ns = min(0 if name.endswith(FAILURES) else service.min_ns for name, service in waiting.items())
-    shortest_ns = max(_SHORTEST_NS, _USUAL_TIMES * fastest_ns)
+    min_stall_ns = max(_MIN_STALL_NS, _USUAL_TIMES * fastest_ns)
     own_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
     found = [
         stall
         for stall, waited_ns, max_wait_ns in _gaps(summary.windows)
-        if stall.ns >= shortest_ns and waited_ns >= stall.ns / 2 and max_wait_ns >= least_wait_ns
+        if stall.ns >= min_stall_ns and waited_ns >= stall.ns / 2 and max_wait_ns >= min_wait_ns
     ]
     if own_ns >= sum(stall.ns for stall in found) / 2:  # the scenario itself has slept
         return []
@@ -173,7 +173,7 @@ def _is_slow(summary: Summary, operation: str) -> bool:
     """Whether an operation spends most of its time in scenario code, and is slow enough to look like a stall."""
     parts = [part.service for name, part in summary.series.items() if kind_of(name) == operation]
     is_own = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
-    return is_own and any(each.max_ns >= _SHORTEST_NS for each in parts)
+    return is_own and any(each.max_ns >= _MIN_STALL_NS for each in parts)
 
 
 def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:

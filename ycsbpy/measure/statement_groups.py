@@ -20,7 +20,7 @@ __all__ = ["group_key", "grouped", "groups_of", "numbered_like"]
 
 _TABLE = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _WORD = re.compile(r"\b([^\W\d]\w*)")
-_FEWEST_TABLES = 3
+_MIN_TABLES_PER_GROUP = 3
 _SLOWER, _LARGE_SHARE = 3, 0.25
 
 
@@ -48,7 +48,7 @@ def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = Tr
     for texts in by_key.values():
         slow = _much_slower({text: statements[text] for text in texts}) if keep_slow else []
         alike = [text for text in texts if text not in slow]
-        if len(alike) >= _FEWEST_TABLES:
+        if len(alike) >= _MIN_TABLES_PER_GROUP:
             groups |= {_common_name(alike): alike} | {text: [text] for text in slow}
         else:
             groups |= {text: [text] for text in texts}

@@ -374,7 +374,7 @@ def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], 
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
     before = Side.of("before", (each.run for each in old if each.has_metrics))
     now = Side.of("now", (each.run for each in new if each.has_metrics))
-    return largest_change([before, now], least_factor=1.1 if is_proven else 2)
+    return largest_change([before, now], min_factor=1.1 if is_proven else 2)
 
 
 def _advice_for_inconclusive(

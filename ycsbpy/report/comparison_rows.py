@@ -111,8 +111,10 @@ class Check(NamedTuple):
     def result(self) -> Literal["passed", "failed", "inconclusive"]:
         """The outcome of the check. It is inconclusive if the change's interval spans the allowed limit."""
         change = self.row.change
-        least, max_regression = (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
-        if least > self.condition.share:
+        min_regression, max_regression = (
+            (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
+        )
+        if min_regression > self.condition.share:
             return "failed"
         return "passed" if max_regression <= self.condition.share else "inconclusive"
 

@@ -33,7 +33,7 @@ __all__ = ["Result", "as_text", "notices", "show"]
 
 _WIDE = 96
 """The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
-_FEWEST_POINTS, _MAX_SPARKLINE_POINTS = 4, 60
+_MIN_SPARKLINE_POINTS, _MAX_SPARKLINE_POINTS = 4, 60
 _GAP = "    "
 _STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
@@ -121,7 +121,7 @@ def _operations(rows: Sequence[Glance], width: int) -> Table:
     used = 4 + max((len(row.name) for row in rows), default=0)
     used += sum(2 + max(map(len, (title, *cells))) for title, cells in columns.items())
     room = min(_MAX_SPARKLINE_POINTS, width - used)
-    drawn = room >= 13 and max((len(row.p99_over_time_ns) for row in rows), default=0) >= _FEWEST_POINTS
+    drawn = room >= 13 and max((len(row.p99_over_time_ns) for row in rows), default=0) >= _MIN_SPARKLINE_POINTS
     if drawn:
         table.add_column("p99 over time", no_wrap=True)
     for row, *cells in zip(rows, *columns.values(), strict=True):

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Side", "blocking_command", "largest_change"]
 
-_LEAST_SHARE = 0.1
+_MIN_CHANGE_FRACTION = 0.1
 """A statement's change is reported only if it is at least this fraction of the time of all calls."""
 _MAX_STATEMENT_CHARS = 160
 
@@ -63,21 +63,21 @@ def blocking_command(run: Summary) -> str:
     return subject.text if subject and subject.server_share else ""
 
 
-def largest_change(sides: Sequence[Side], *, least_factor: float) -> str:
-    """Describe the statement whose time differs most between the groups; empty if none differs by ``least_factor``."""
+def largest_change(sides: Sequence[Side], *, min_factor: float) -> str:
+    """Describe the statement whose time differs most between the groups; empty if none differs by ``min_factor``."""
     sides = [side for side in sides if side.operations and side.timed]
     if len(sides) < 2:
         return ""
     of_sides = [side.times_ns() for side in sides]
     times = {text: [each.get(text, 0.0) for each in of_sides] for known in of_sides for text in known}
     blocking = [side.blocking for side in sides if side.blocking in times]
-    changed = [text for text, ns in times.items() if max(ns) >= least_factor * min(ns)]
+    changed = [text for text, ns in times.items() if max(ns) >= min_factor * min(ns)]
     if not changed:
         return ""
     text = max(changed, key=lambda text: (text in blocking, max(times[text]) - min(times[text])))
     ns = times[text]
     all_ns = max(sum(each.values()) for each in of_sides)
-    if text not in blocking and max(ns) - min(ns) < _LEAST_SHARE * all_ns:
+    if text not in blocking and max(ns) - min(ns) < _MIN_CHANGE_FRACTION * all_ns:
         return ""
     extremes = [sides[place] for place in sorted({ns.index(min(ns)), ns.index(max(ns))})]
     places = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())

@@ -115,7 +115,7 @@ class SweepResult:
         """Remarks on the assumptions and limits of the verdicts and intervals."""
         notes = list(dict.fromkeys(note for each in self._decisions for note in each.notes))
         if len(by_test([row for row in self.rows if row.figures])) == 1 and not without_effect(self.rows):
-            notes += filter(None, [largest_change([_side(row) for row in self.rows], least_factor=1.5)])
+            notes += filter(None, [largest_change([_side(row) for row in self.rows], min_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
         if runs and (detectable := self._detectable_change(min(runs))):
             notes.append(detectable)

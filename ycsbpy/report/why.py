@@ -11,7 +11,7 @@ from ycsbpy.measure.diagnosis import (
     FEW_CLIENTS,
     IN_CLIENT,
     IN_STORES,
-    SHORTEST_S,
+    MIN_DIAGNOSED_DURATION_S,
     SLOW_STORES,
     UNDIVIDED,
     UNEXPLAINED_TIME,
@@ -62,7 +62,7 @@ _AWAITED = {
     "quota": "for its resource group",
 }
 _NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
-_LEAST_SHOWN_SHARE = 0.1
+_MIN_SHOWN_FRACTION = 0.1
 _MAX_PART_GROUPS_SHOWN = 3
 _NOTABLE_GAP_NS = 2_000_000
 _SERVER_WORK, _LONG_WORK_NS = ("running", "tidb"), 2_000_000
@@ -103,9 +103,9 @@ def shown_gap(summary: Summary) -> str:
     if diagnosis is None or any(each.rule not in _WITHOUT_CAUSE for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
-    least_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_GAP_NS
+    min_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_GAP_NS
     unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES, *BEHIND_TIDB, "tidb")), each.mean_ns) for each in times)
-    return diagnosis.gap if not times or any(ns >= max(least_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
+    return diagnosis.gap if not times or any(ns >= max(min_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
 
 
 def _lead(summary: Summary) -> list[str]:
@@ -115,7 +115,7 @@ def _lead(summary: Summary) -> list[str]:
 
 def is_too_short(summary: Summary) -> bool:
     """Whether the phase was too short to show a bottleneck. During start-up, the client always looks busy."""
-    return summary.seconds < SHORTEST_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
+    return summary.seconds < MIN_DIAGNOSED_DURATION_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
 
 
 def shown_findings(summary: Summary) -> list[Finding]:
@@ -157,7 +157,7 @@ def where_time_went(summary: Summary) -> Lead:
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)
-    is_only_call = subject is not None and subject.share >= 1 - _LEAST_SHOWN_SHARE and subject.per_operation < 2
+    is_only_call = subject is not None and subject.share >= 1 - _MIN_SHOWN_FRACTION and subject.per_operation < 2
     works_long = any(_of(each, _SERVER_WORK) >= _LONG_WORK_NS for each in shown)
     is_about_call = works_long or any(each.rule not in _ABOUT_NO_CALL for each in diagnosis.findings)
     if subject is None or (is_only_call and not is_about_call):
@@ -178,7 +178,7 @@ def _too_short(summary: Summary) -> str:
 def _share_of(subject: Subject) -> str:
     if subject.server_share:
         return f". The server spends {subject.server_share:.0%} of its time on "
-    if subject.share >= 1 - _LEAST_SHOWN_SHARE / 2:
+    if subject.share >= 1 - _MIN_SHOWN_FRACTION / 2:
         return ". That is "
     return f". {subject.share:.0%} of {subject.operation}'s service time is "
 
@@ -196,10 +196,10 @@ def _sentence(time: Breakdown, rate: str) -> str:
     """Describe an operation's mean latency and its largest parts in one sentence."""
     name = "An operation" if time.operation == TOTAL else time.operation
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
-    if _of(time, _NOT_DIVIDED) >= (1 - _LEAST_SHOWN_SHARE / 2) * time.mean_ns and not time.of("unexplained"):
+    if _of(time, _NOT_DIVIDED) >= (1 - _MIN_SHOWN_FRACTION / 2) * time.mean_ns and not time.of("unexplained"):
         return text
     places = sorted(_PLACES, key=lambda place: -_of(time, _PLACES[place]))[:_MAX_PART_GROUPS_SHOWN]
-    shown = [place for place in places if _of(time, _PLACES[place]) >= _LEAST_SHOWN_SHARE * time.mean_ns]
+    shown = [place for place in places if _of(time, _PLACES[place]) >= _MIN_SHOWN_FRACTION * time.mean_ns]
     if time.of("client") > time.service_ns:  # the second-largest part explains why no client is free
         shown = places[:2]
     return f"{text}: " + ", ".join(_in_place(time, place) for place in shown or places[:1])

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = ["Lost", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts", "share_of_lost_attempts"]
 
 _NOTABLE = 0.1
-_FEWEST = 5
+_MIN_CONFLICTS = 5
 _RARE = 0.01
 """Conflicts that waste less than this fraction of the total time do not limit the throughput."""
 _ERRORS = CONFLICTS | {"locked"}
@@ -40,7 +40,7 @@ def contention(summary: Summary) -> str:
         if lost.wasted_ns >= _RARE * all_ns:
             return lost.text
     met, done = conflicts_met(summary), summary.accounting.done
-    if met >= max(_FEWEST, _NOTABLE * done):
+    if met >= max(_MIN_CONFLICTS, _NOTABLE * done):
         return f"{done:,} operations met {met:,} locks and conflicts"
     locks_ns = sum(sums.get("locks_ns", 0) for sums in summary.times.values())
     if locks_ns > _NOTABLE * all_ns > 0:
@@ -61,7 +61,7 @@ def lost_attempts(summary: Summary) -> list[Lost]:
             (counts.lost_swaps, counts.swaps, "swap", "were lost"),
             (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),
         ):
-            if lost >= max(_FEWEST, _NOTABLE * tried):
+            if lost >= max(_MIN_CONFLICTS, _NOTABLE * tried):
                 text = f"{lost / tried:.0%} of {name}'s {counted(tried, what)} {ending}"
                 found.append(Lost(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
 
 _LOOK_S = 0.02
-_LEAST_NS = 200_000_000
+_MIN_DELAY_NS = 200_000_000
 _BLOCKED_SHARE = 0.1
 _STALLED_SHARE = 0.01
 """The fraction of the time above which long stalls affect the 99th percentile."""
@@ -54,7 +54,7 @@ _OUTSIDE_PYTHON = 1.5
 """Threads that together use more CPUs than this run mostly in a library that releases the GIL."""
 _HELD_NS = 1_000_000
 """A wake-up delay this long, beyond any wait for a CPU, indicates a wait for the GIL."""
-_LEAST_LOOKS = 10
+_MIN_SAMPLES = 10
 _CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
@@ -94,7 +94,7 @@ class DelayWatch:
         if (
             (blocked := self._blocking_problem(advice))
             or self.load is None
-            or self.load.cpu * self._elapsed_ns < _LEAST_NS
+            or self.load.cpu * self._elapsed_ns < _MIN_DELAY_NS
         ):
             return blocked
         return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns), advice)
@@ -104,8 +104,8 @@ class DelayWatch:
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
         harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
-        often = harmful >= max(_LEAST_NS, _BLOCKED_SHARE * elapsed)
-        if not often and self._stalled_ns < max(_LEAST_NS, _STALLED_SHARE * elapsed):
+        often = harmful >= max(_MIN_DELAY_NS, _BLOCKED_SHARE * elapsed)
+        if not often and self._stalled_ns < max(_MIN_DELAY_NS, _STALLED_SHARE * elapsed):
             return None
         return make_problem(
             Kind.DELAYED_BY_PYTHON,
@@ -149,12 +149,12 @@ class ThreadsWatch:
     def problem(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if GIL contention delayed the operations."""
         cpu_ns = sum(cpu for _, cpu, _ in self._ends)
-        if not self._has_server or cpu_ns < _LEAST_NS:
+        if not self._has_server or cpu_ns < _MIN_DELAY_NS:
             return None
         busy = cpu_ns / (max(self._ends)[0] - self._began_ns)
         if busy > _OUTSIDE_PYTHON:
             busy = 0
-        if self._looks >= _LEAST_LOOKS:
+        if self._looks >= _MIN_SAMPLES:
             busy = max(busy, self._held / self._looks)
         return busy_problem(ClientLoad(1, busy, 0), 0, advice)
 
@@ -191,7 +191,7 @@ class DrawingWatch:
         """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
         elapsed = max(1, self._elapsed_ns)
         notable_share = _STALLED_SHARE if self._is_paced else _BLOCKED_SHARE
-        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_LEAST_NS, notable_share * elapsed):
+        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_DELAY_NS, notable_share * elapsed):
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
         return make_problem(

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["Blocks", "block_size"]
 
 _MAX_BATCH_RECORDS = 1000
-_FEWEST_BLOCKS = 256
+_MIN_BATCHES = 256
 _SHRINK_AFTER_CONFLICT = 8
 _GROW_AFTER_TRANSACTIONS = 100
 """After this many transactions without a conflict, the transaction size doubles again."""
@@ -47,7 +47,7 @@ def block_size(recordcount: int) -> int:
     A load of few records gets small batches, because each record may be large, such as a whole warehouse, and all
     clients need work.
     """
-    return max(1, min(_MAX_BATCH_RECORDS, recordcount // _FEWEST_BLOCKS))
+    return max(1, min(_MAX_BATCH_RECORDS, recordcount // _MIN_BATCHES))
 
 
 @runtime_checkable

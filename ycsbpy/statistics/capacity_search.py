@@ -41,7 +41,7 @@ _USUAL_S = 180
 _NARROW_S, _HOLD_S, _BUDGET_S = 10, 30, 115
 _MAX_DOUBLING_S = 2 * _USUAL_S
 """The search ends if doubling has found no limit after this many seconds. Slow clusters need long steps."""
-_LEAST_COUNTED_S = 3
+_MIN_MEASURED_S = 3
 _NEAR, _NEAR_S = 0.03, 15
 """The estimate counts as narrow only after this many seconds were measured within 3 % of it."""
 _FAR = 10
@@ -53,13 +53,13 @@ _LOWER_RATE, _LOWER_S = 0.85, 20
 class Step(NamedTuple):
     """One step of a capacity search: run at ``rate``, ignore ``settle`` seconds, then measure for up to ``seconds``.
 
-    The step ends early if an SLO is clearly missed, or after ``at_least`` seconds if all are clearly met.
+    The step ends early if an SLO is clearly missed, or after ``min_seconds`` seconds if all are clearly met.
     """
 
     rate: float
     settle: int
     seconds: int
-    at_least: int = _LEAST_COUNTED_S
+    min_seconds: int = _MIN_MEASURED_S
 
 
 class Ending(Enum):
@@ -153,8 +153,8 @@ class CapacitySearch:
         is_missed, is_met = self._is_clear()
         return (
             seconds >= self._step.seconds
-            or (is_missed and seconds >= _LEAST_COUNTED_S)
-            or (is_met and seconds >= self._step.at_least)
+            or (is_missed and seconds >= _MIN_MEASURED_S)
+            or (is_met and seconds >= self._step.min_seconds)
         )
 
     def answer(self) -> Answer:

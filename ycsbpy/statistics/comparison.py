@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "BLOCKS",
-    "LEAST_BLOCKS",
+    "MIN_SEGMENTS",
     "NARROW",
     "RATE",
     "THROUGHPUT_LEVEL",
@@ -59,8 +59,8 @@ THROUGHPUT_LEVEL = 0.02
 
 At most 5 % of the reports on equal builds may show a change. The remainder is for latencies and unmodelled noise.
 """
-BLOCKS, LEAST_BLOCKS = 20, 5
-_LEAST_OPERATIONS = 20
+BLOCKS, MIN_SEGMENTS = 20, 5
+_MIN_OPERATIONS = 20
 _BURST = 10
 """The assumed burst size of slow operations, if a run is too short to measure it."""
 _RESOLUTION = 0.003
@@ -184,7 +184,7 @@ def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[Met
     blocks = _Blocks([run.windows[part] for part in parts], run.percentile_ns)
     metrics: dict[MetricKey, Estimate] = {RATE: average([fmean(run.rates[part]) for part in parts])}
     metrics.update({rank: blocks.estimate(rank, level) for rank in ranks})
-    if blocks.total < _LEAST_OPERATIONS:
+    if blocks.total < _MIN_OPERATIONS:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
     return metrics
 
@@ -194,7 +194,7 @@ def average(values: Sequence[float]) -> Estimate:
     mean = fmean(values)
     if not mean:
         return Estimate(0.0, math.inf)
-    if len(values) < LEAST_BLOCKS:
+    if len(values) < MIN_SEGMENTS:
         return Estimate(math.log(mean), _STEADY, UNSTEADY / 2)
     wander = stdev(values) / mean
     return Estimate(math.log(mean), wander / math.sqrt(len(values)), math.hypot(_STEADY, wander))
@@ -207,7 +207,7 @@ class _Blocks:
         self._blocks = [block for block in blocks if any(window.total for window in block)]
         self._totals = [sum(window.total for window in block) for block in self._blocks]
         self._percentile_ns = percentile_ns
-        self._are_enough = len(self._blocks) >= LEAST_BLOCKS
+        self._are_enough = len(self._blocks) >= MIN_SEGMENTS
         self.total = sum(self._totals)
 
     def estimate(self, rank: float, level: float) -> Estimate:

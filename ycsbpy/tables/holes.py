@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Acknowledged", "HoleSearch", "Holes", "numbers_its_records", "stretch_of"]
 
-_LEAST_STRETCH = 4096
+_MIN_SEARCH_MARGIN = 4096
 _AT_ONCE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
 """The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
@@ -48,7 +48,7 @@ def stretch_of(settings: RunSettings) -> int:
 
     The number grows with the concurrency, because records in flight are written in any order.
     """
-    return max(_LEAST_STRETCH, 8 * settings.threadcount * settings.batch)
+    return max(_MIN_SEARCH_MARGIN, 8 * settings.threadcount * settings.batch)
 
 
 def numbers_its_records(workload: Workload) -> bool:

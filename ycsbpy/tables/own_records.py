@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 __all__ = ["OwnRecords"]
 
-_LEAST_HASH = 10**12
+_MIN_HASHED_KEY = 10**12
 """The lowest key number that is taken for a hash. Applications count ids from 1, and almost no hash is this small."""
 
 
@@ -27,7 +27,7 @@ class OwnRecords:
         self._first_fields = {f"{start}0" for start in field_starts}
         self._loaded = range(0)
         if stored is not None and not stored.is_scenario:
-            self._loaded = range(_LEAST_HASH, 2**63 + 1)
+            self._loaded = range(_MIN_HASHED_KEY, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
                 self._loaded = range(stored.all_records)
 

@@ -24,14 +24,14 @@ class PopularPlaces {
 
     /// Adjust the number of slots to `live` records. Returns whether the number has changed.
     bool fit(std::uint64_t live) noexcept {
-        if (live <= _count && live >= _least) [[likely]] {
+        if (live <= _count && live >= _min_live_records) [[likely]] {
             return false;
         }
         _count = _at_first;
         while (_count < live) {
             _count *= 2;
         }
-        _least = _count == _at_first ? 0 : _count / 2 + 1;
+        _min_live_records = _count == _at_first ? 0 : _count / 2 + 1;
         return true;
     }
 
@@ -65,7 +65,7 @@ class PopularPlaces {
 
     std::uint64_t _at_first;
     std::uint64_t _count;
-    std::uint64_t _least = 0;  ///< with fewer live records, a doubled count must be reduced
+    std::uint64_t _min_live_records = 0;  ///< with fewer live records, a doubled count must be reduced
 };
 
 }  // namespace ycsbpy

@@ -40,7 +40,7 @@ class Inflater {
         out.clear();
         int status = Z_OK;
         while (status == Z_OK) {  // at the limit there is no room, but zlib can still read the end of the message
-            out.reserve(std::max<std::size_t>(1, std::min(out.size() + kLeastRoom, limit)));
+            out.reserve(std::max<std::size_t>(1, std::min(out.size() + kMinOutputBytes, limit)));
             const std::size_t room = std::min(out.capacity(), limit) - out.size();
             stream.next_out = reinterpret_cast<Bytef*>(out.data() + out.size());
             stream.avail_out = static_cast<uInt>(room);
@@ -54,7 +54,7 @@ class Inflater {
     }
 
   private:
-    static constexpr std::size_t kLeastRoom = 16 << 10;
+    static constexpr std::size_t kMinOutputBytes = 16 << 10;
     static constexpr int kEitherFormat = MAX_WBITS + 32;
 
     struct End {

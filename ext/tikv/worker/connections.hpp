@@ -172,7 +172,8 @@ class Connections {
   private:
     static constexpr std::size_t kReadRoom = std::size_t{256} << 10;
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
-    static constexpr std::uint64_t kFewest = 64;  ///< minimum commands per message; longer messages save little
+    static constexpr std::uint64_t kMinCommandsPerMessage =
+        64;  ///< minimum commands per message; longer messages save little
 
     struct Pool {
         std::vector<std::uint32_t> numbers;
@@ -187,9 +188,9 @@ class Connections {
     };
 
     /// How many commands go to one connection before the next is used: its share of the clients, so that all
-    /// connections are used if there are many clients, but at least `kFewest`.
+    /// connections are used if there are many clients, but at least `kMinCommandsPerMessage`.
     [[nodiscard]] static std::size_t fill_of(std::uint32_t width, std::uint64_t clients) noexcept {
-        return static_cast<std::size_t>(std::max(kFewest, clients / width));
+        return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / width));
     }
 
     [[nodiscard]] bool is_good(std::uint32_t number, std::uint64_t store_id, const std::string& address) const {

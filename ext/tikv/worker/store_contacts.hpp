@@ -53,7 +53,7 @@ class StoreContacts {
         contact.detail = detail;
         if (at - contact.received_ns >= kLongNs) {
             _unreachable_stores += std::exchange(contact.is_unreachable, true) ? 0 : 1;
-            contact.retry_ns = at + std::min(kMaxBackoffNs, kShortestPauseNs << std::min(contact.failures++, 10U));
+            contact.retry_ns = at + std::min(kMaxBackoffNs, kMinBackoffNs << std::min(contact.failures++, 10U));
         }
     }
 
@@ -127,7 +127,7 @@ class StoreContacts {
 
   private:
     static constexpr std::int64_t kLongNs = 1'000'000'000;
-    static constexpr std::int64_t kShortestPauseNs = 50'000'000;
+    static constexpr std::int64_t kMinBackoffNs = 50'000'000;
     static constexpr std::int64_t kMaxBackoffNs = 500'000'000;
 
     struct Contact {

@@ -74,11 +74,11 @@ Command = Call | Table | Help | Quit
 
 @dataclass(frozen=True, slots=True)
 class Syntax:
-    """The syntax and summary of a command. ``least`` and ``max_args`` limit the number of its arguments."""
+    """The syntax and summary of a command. ``min_args`` and ``max_args`` limit the number of its arguments."""
 
     usage: str
     summary: str
-    least: int
+    min_args: int
     max_args: int | None
     make: Callable[[Sequence[bytes]], Command]
 
@@ -95,7 +95,7 @@ def parse(line: str) -> Command | None:
     if syntax is None:
         raise UsageError(f'unknown command "{name}"{did_you_mean(name, COMMANDS)}')
     given = line_words[1:]
-    if len(given) < syntax.least or (syntax.max_args is not None and len(given) > syntax.max_args):
+    if len(given) < syntax.min_args or (syntax.max_args is not None and len(given) > syntax.max_args):
         raise UsageError(f"write {syntax.usage}")
     return syntax.make(given)
 

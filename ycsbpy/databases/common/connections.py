@@ -18,7 +18,7 @@ __all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
 
 C = TypeVar("C")
 
-_LEAST_POOL = 8
+_MIN_POOL_SIZE = 8
 """The pool size for calls outside a phase, such as those of ``verify data``."""
 
 
@@ -136,7 +136,7 @@ class Pool(Connections[C]):
     Idle connections are used round-robin, which spreads the load evenly over connections and servers at any rate.
     """
 
-    def __init__(self, connector: Connector[C], size: int = _LEAST_POOL) -> None:
+    def __init__(self, connector: Connector[C], size: int = _MIN_POOL_SIZE) -> None:
         super().__init__(connector)
         self.size = size
         self._idle: deque[C] = deque()

@@ -136,8 +136,8 @@ class Sampler:
     async def _sample(self) -> None:
         last_s, pause_s = time.monotonic(), min(self._pause_s, _FIRST_PAUSES_S)
         while not self._must_stop:
-            shortest_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
-            await asyncio.sleep(random.uniform(shortest_s, max_s))  # noqa: S311  no secret
+            min_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
+            await asyncio.sleep(random.uniform(min_s, max_s))  # noqa: S311  no secret
             look = await self._look_in_time()
             now_s = time.monotonic()
             if look is None:

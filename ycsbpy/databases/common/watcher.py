@@ -64,12 +64,12 @@ Answer = TypeVar("Answer")
 
 _ANSWER_S = 3.0
 _HISTORY_S = 10.0
-_FEWEST_PINGS, _MAX_PINGS, _PINGS_S = 4, 20, 0.1
+_MIN_PINGS, _MAX_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
 _CLOCK_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _OF_COMMANDS = ("commands:", "command_s:")
-_FEWEST_SCANS = 3
+_MIN_FULL_SCANS = 3
 _LARGE_TABLE = 200
 """The row count below which a full table scan is normal, and is not reported."""
 _ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
@@ -229,7 +229,7 @@ class ServerWatcher:
         times_s: list[float] = []
         with suppress(Exception):  # the reading reports why a server does not respond
             async with asyncio.timeout(_ANSWER_S):
-                while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_FEWEST_PINGS - 1 :]) < _PINGS_S:
+                while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_MIN_PINGS - 1 :]) < _PINGS_S:
                     asked_s = monotonic()
                     await self._ping()
                     times_s.append(monotonic() - asked_s)
@@ -257,7 +257,7 @@ def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dic
     A table counts as another application's if the benchmark's statements do not name it, and it was scanned too rarely
     for the benchmark's foreign keys or triggers to be the cause.
     """
-    fewest_scans = max(_FEWEST_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
+    min_scans = max(_MIN_FULL_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
     kept: dict[str, float] = {}
     for name, value in growth.items():
@@ -270,7 +270,7 @@ def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dic
             scans = growth.get(f"full_scans:{subject}", 0.0)
             if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE * max(1.0, scans):
                 continue
-            if scans < fewest_scans and not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
+            if scans < min_scans and not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
                 key = f"{counter}:"
         kept[key] = kept.get(key, 0.0) + value
     return kept
@@ -299,24 +299,26 @@ def _has_new_processes(before: Sample, after: Sample) -> bool:
     return bool(before.processes and after.processes) and before.processes.isdisjoint(after.processes)
 
 
-def _has_restarted(before: Sample, after: Sample, shortest_s: float, max_elapsed_s: float) -> bool:
+def _has_restarted(before: Sample, after: Sample, min_elapsed_s: float, max_elapsed_s: float) -> bool:
     """Return whether the server restarted between two samples, given the minimum and maximum time between them."""
     uptime_s = after.counters.get("uptime_s", math.inf)
-    expected_s = before.counters.get("uptime_s", 0.0) + shortest_s
+    expected_s = before.counters.get("uptime_s", 0.0) + min_elapsed_s
     if uptime_s <= max_elapsed_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
         return True
-    is_same = after.identity == before.identity and abs(uptime_s - expected_s) <= max_elapsed_s - shortest_s + _CLOCK_S
+    is_same = (
+        after.identity == before.identity and abs(uptime_s - expected_s) <= max_elapsed_s - min_elapsed_s + _CLOCK_S
+    )
     return is_same and _has_new_processes(before, after)
 
 
 def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
     """Return the counter deltas between two readings, and a message about any server that was excluded."""
-    shortest_s, max_elapsed_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
+    min_elapsed_s, max_elapsed_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
     for address, before in first.reading.samples.items():
         after = last.reading.samples.get(address)
-        if after is not None and _has_restarted(before, after, shortest_s, max_elapsed_s):
+        if after is not None and _has_restarted(before, after, min_elapsed_s, max_elapsed_s):
             restarted.append(address)
             continue
         if after is None or after.identity != before.identity or _has_new_processes(before, after):

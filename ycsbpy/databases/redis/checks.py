@@ -34,7 +34,7 @@ _HARMLESS = {
 }
 """Arguments for probing whether a command is permitted. With these arguments and a missing key, the command changes
 nothing, but Redis still checks the ACL."""
-_LEAST_BULK_LIMIT = 2**20
+_MIN_BULK_LIMIT_BYTES = 2**20
 _JSON_OF_FIELD = 10
 """The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
@@ -141,7 +141,7 @@ async def _check_size(router: Router, intent: Intent) -> None:
     size = -(-record // count)
     if config.text("redis.datatype") == "string":
         size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_OF_FIELD)
-    if not intent.writes or size < _LEAST_BULK_LIMIT:
+    if not intent.writes or size < _MIN_BULK_LIMIT_BYTES:
         return
     master = router.masters()[0]
     for setting, default in (("proto-max-bulk-len", 2**29), ("client-query-buffer-limit", 2**30)):

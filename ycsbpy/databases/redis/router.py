@@ -36,7 +36,7 @@ WRONG_SERVER = ("readonly", "masterdown")
 
 _SLOTS = 16384
 _REFRESH_PAUSE_S = 0.5
-_LEAST_CLIENTS = 8
+_MIN_CLIENTS = 8
 """The number of clients assumed outside a phase, for example in ``verify data``."""
 _ASKING = packed(("ASKING",))
 _FAILURES = (ReplyError, Result)
@@ -93,7 +93,7 @@ class Router:
         self.renewals = renewals
         self._settings = settings
         self._calls = Calls(settings.call_seconds, refusal)
-        self._clients = _LEAST_CLIENTS
+        self._clients = _MIN_CLIENTS
         self._servers: dict[Address, Server] = {}
         seeds = [self._server(address) for address in settings.addresses]
         self._owners = [seeds[0]] * _SLOTS

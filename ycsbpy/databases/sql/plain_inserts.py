@@ -58,7 +58,7 @@ _FIELD = re.compile(
 )
 _PACKET_OVERHEAD = 16
 """The part of ``max_allowed_packet`` that is left for the header and the command."""
-_FEWEST_ROWS_TO_COPY = 8
+_MIN_ROWS_FOR_COPY = 8
 
 
 class _Parts(NamedTuple):
@@ -126,7 +126,7 @@ class PlainInsert(Insert):
     def calls_for(self, batch: Batch) -> Iterator[Call]:
         """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
         server's limits."""
-        if self._copy is not None and batch.rows >= _FEWEST_ROWS_TO_COPY:
+        if self._copy is not None and batch.rows >= _MIN_ROWS_FOR_COPY:
             statement, fields = self._copy
             if (data := copy_data(batch, fields)) is not None:
                 yield statement, (data,)

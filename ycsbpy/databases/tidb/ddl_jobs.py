@@ -25,7 +25,7 @@ FROM information_schema.ddl_jobs LIMIT 100"""
 """The query for DDL jobs: running jobs first, then the newest. A WHERE clause would make TiDB read its whole
 history."""
 _DDL = re.compile(r"(alter|create|drop|rename|truncate) ")
-_LEAST_SHARE = 0.1
+_MIN_PHASE_FRACTION = 0.1
 """The minimum fraction of the phase that a DDL job on an unrelated table must run to be reported."""
 
 
@@ -53,7 +53,7 @@ class DdlJobs:
             began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
             ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))
             is_ours = is_our_database and table in ours
-            if ended_ns - began_ns > (0 if is_ours else _LEAST_SHARE * phase.elapsed_ns):
+            if ended_ns - began_ns > (0 if is_ours else _MIN_PHASE_FRACTION * phase.elapsed_ns):
                 name = printable(f"DDL job {number} ({kind} on {table if is_ours else 'another table'})")
                 jobs.setdefault(number, DdlJob(name, began_ns, ended_ns, has_ended=ended_ns < end_ns))
         return replace(counters, ddl_jobs=tuple(jobs.values())), ""

@@ -70,8 +70,8 @@ _NO_RECORDS = re.compile(f"^$|information_schema|{NOTES}")
 _WRITING = ("insert", "replace", "update", "delete")
 _BEGINNING = ("begin", "start")
 _BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
-_FEWEST_COMMITS = 3
-_LONGER_THAN_COMMITS, _LEAST_LOCK_WAIT_NS = 2, 20_000_000
+_MIN_COMMITS = 3
+_LONGER_THAN_COMMITS, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class Row(NamedTuple):
@@ -163,7 +163,7 @@ def counters_of(
         counters[f"plans:{subject}"] += max(count for form, count in _PLANS_OF_DIGEST.items() if re.search(form, text))
     commit_ns = sum(row.sums["writing_ns"] + row.sums["timestamp_ns"] for _, row in ours) / (counters["commits"] or 1)
     for subject, row in ours:
-        for activity, ns in _times_of(row, commit_ns if counters["commits"] >= _FEWEST_COMMITS else None).items():
+        for activity, ns in _times_of(row, commit_ns if counters["commits"] >= _MIN_COMMITS else None).items():
             counters[f"{activity}_s:{subject}"] += ns / NS_PER_SECOND
     # In transactions, a statement fails by a deadlock and a commit by a write conflict.
     has_transactions = any(row.verb in _BEGINNING for _, row in ours)
@@ -259,7 +259,7 @@ def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
     takes_locks = not sums["writing_ns"] and (row.verb in _WRITING or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
-        if left_ns >= max(_LONGER_THAN_COMMITS * usual_ns, _LEAST_LOCK_WAIT_NS * sums["executions"]):
+        if left_ns >= max(_LONGER_THAN_COMMITS * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
             times[Activity.ROW_LOCK] += left_ns - usual_ns
             left_ns = usual_ns
     times[Activity.RUNNING] += left_ns

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["key_map_section", "sessions_section", "store_settings", "why_section"]
 
-_LEAST_NAMED_SHARE = 0.01
+_MIN_LEGEND_FRACTION = 0.01
 """Parts of a latency bar below this fraction appear only in a tooltip, not in the legend."""
 _SHADES, _ROW, _LABELS = 12, 9, 6
 
@@ -96,7 +96,7 @@ def _bar(breakdown: Breakdown) -> str:
             f'<rect class="{style}" x="{begin:.2%}" width="{share:.2%}" height="100%">'
             f"<title>{name}: {duration(ns)}, {share:.0%}</title></rect>"
         )
-        if share >= _LEAST_NAMED_SHARE:
+        if share >= _MIN_LEGEND_FRACTION:
             names.append(f'<li><i class="swatch {style}"></i>{name} <b>{duration(ns)}</b></li>')
         begin += share
     return (

@@ -124,14 +124,14 @@ def _encoded(text: str, as_bytes: bool) -> bytes:
         raise ValueError("a \\uXXXX escape is only one half of a surrogate pair; write both halves") from None
 
 
-def _number(members: dict[str, Any], name: str, least: float, maximum: float, expected: str) -> float | None:
+def _number(members: dict[str, Any], name: str, minimum: float, maximum: float, expected: str) -> float | None:
     if (value := members.get(name)) is None:
         return None
     try:
         number = float(value) if type(value) in (float, int, str) else math.nan
     except ValueError:
         number = math.nan
-    if not least <= number <= maximum:
+    if not minimum <= number <= maximum:
         raise unexpected(members, name, expected)
     return number
 

@@ -23,7 +23,7 @@ HOLE = [200, 203, 204]
 
 @pytest.fixture(autouse=True)
 def _short_stretches(monkeypatch):
-    monkeypatch.setattr(holes, "_LEAST_STRETCH", 32)
+    monkeypatch.setattr(holes, "_MIN_SEARCH_MARGIN", 32)
     monkeypatch.setattr(holes, "_AT_ONCE", 16)
     monkeypatch.setattr(holes, "_FURTHER_BACK", [])
     monkeypatch.setattr(holes, "_RETRY_PAUSES_S", (0,))

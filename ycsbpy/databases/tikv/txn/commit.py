@@ -37,7 +37,7 @@ _ASYNC_KEYS = 256
 _ASYNC_KEY_BYTES = 4096
 _MAX_COMMIT_MS = 2000
 """How far in the future an async commit's timestamp may lie before stores reject the async commit."""
-_LEAST_TTL_MS = 3000
+_MIN_TTL_MS = 3000
 _MAX_TTL_MS = 20_000
 _TTL_PER_ROOT_MIB_MS = 6000
 _FIRST_PAUSE_S = 0.1
@@ -59,7 +59,7 @@ class CommitOptions:
 def lock_ttl_ms(size: int, age_ms: int) -> int:
     """Return the lock TTL for a transaction of ``size`` bytes, counted from its start timestamp."""
     by_size = int(_TTL_PER_ROOT_MIB_MS * (size / 2**20) ** 0.5) if size >= _BATCH_BYTES else 0
-    return min(max(by_size, _LEAST_TTL_MS), _MAX_TTL_MS) + age_ms
+    return min(max(by_size, _MIN_TTL_MS), _MAX_TTL_MS) + age_ms
 
 
 async def wait_for_locks(
