@@ -7,14 +7,14 @@ import logging
 
 import pytest
 
-from ycsbpy.webserver import MAX_BODY, Answer, Request, listen, routed, serving
+from ycsbpy.webserver import MAX_BODY, Request, Response, listen, routed, serving
 
 
-def shown(request: Request) -> Answer:
-    return Answer(f"{request.query.get('q')} {len(request.body)}")
+def shown(request: Request) -> Response:
+    return Response(f"{request.query.get('q')} {len(request.body)}")
 
 
-def broken(_request: Request) -> Answer:
+def broken(_request: Request) -> Response:
     raise ValueError
 
 

@@ -1,6 +1,6 @@
 """A small HTTP server that runs on the current event loop and rejects cross-site requests.
 
-A handler is a plain or async function that takes a ``Request`` and returns its ``Answer``. ``pages`` and ``routed``
+A handler is a plain or async function that takes a ``Request`` and returns its ``Response``. ``pages`` and ``routed``
 combine handlers.
 """
 
@@ -27,7 +27,7 @@ from tornado.netutil import add_accept_handler
 
 from ycsbpy.webguard import refusal
 
-__all__ = ["Answer", "Handler", "Request", "Route", "json_answer", "listen", "pages", "routed", "serving"]
+__all__ = ["Handler", "Request", "Response", "Route", "json_response", "listen", "pages", "routed", "serving"]
 
 log = logging.getLogger(__name__)
 
@@ -53,21 +53,21 @@ class Request:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class Response:
     body: str | bytes
     content_type: str = "text/plain; charset=utf-8"
     status: int = 200
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-Handler: TypeAlias = Callable[[Request], Answer | Awaitable[Answer]]
+Handler: TypeAlias = Callable[[Request], Response | Awaitable[Response]]
 Route: TypeAlias = tuple[str, str, Handler]
 """An HTTP route: space-separated methods, a regular expression for the whole path, and the handler."""
 
 
-def json_answer(value: Any) -> Answer:
+def json_response(value: Any) -> Response:
     """Return a response with ``value`` as its JSON body."""
-    return Answer(json.dumps(value), "application/json; charset=utf-8")
+    return Response(json.dumps(value), "application/json; charset=utf-8")
 
 
 def pages(handlers: Mapping[str, Handler]) -> Handler:
@@ -81,7 +81,7 @@ def routed(
     """Return a handler that dispatches to the first matching route. The two strings are the 404 and 405 bodies."""
     known = [(methods.split(), re.compile(path), handler) for methods, path, handler in routes]
 
-    def choose(request: Request) -> Answer | Awaitable[Answer]:
+    def choose(request: Request) -> Response | Awaitable[Response]:
         allowed: set[str] = set()
         for methods, path, handler in known:
             if match := path.fullmatch(request.path):
@@ -91,8 +91,8 @@ def routed(
                     )
                 allowed.update(methods)
         if allowed:
-            return Answer(not_allowed, status=405, headers={"Allow": ",".join(sorted(allowed))})
-        return Answer(not_found, status=404)
+            return Response(not_allowed, status=405, headers={"Allow": ",".join(sorted(allowed))})
+        return Response(not_found, status=404)
 
     return choose
 
@@ -112,9 +112,9 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
     """Serve HTTP on a listening socket, and close it and all connections on exit. ``host`` is the server's name."""
     names = {host, socket.gethostname()}
 
-    def guarded(request: Request) -> Answer | Awaitable[Answer]:
+    def guarded(request: Request) -> Response | Awaitable[Response]:
         problem = refusal(request.headers.get("Host", ""), request.headers.get("Origin", ""), names)
-        return Answer(f"{problem}\n", status=403) if problem else handler(request)
+        return Response(f"{problem}\n", status=403) if problem else handler(request)
 
     listener.setblocking(False)
     server = HTTPServer(_Exchanges(guarded), max_body_size=sys.maxsize)
@@ -171,25 +171,25 @@ class _Exchange(httputil.HTTPMessageDelegate):
         self._responding = asyncio.ensure_future(self._respond())
 
     async def _respond(self) -> None:
-        answer = await self._answer()
-        body = answer.body.encode() if isinstance(answer.body, str) else answer.body
-        headers = httputil.HTTPHeaders({"Content-Type": answer.content_type, "Date": formatdate(usegmt=True)})
-        headers.update({"Content-Length": str(len(body)), **answer.headers})
-        start_line = httputil.ResponseStartLine("HTTP/1.1", answer.status, HTTPStatus(answer.status).phrase)
+        response = await self._build_response()
+        body = response.body.encode() if isinstance(response.body, str) else response.body
+        headers = httputil.HTTPHeaders({"Content-Type": response.content_type, "Date": formatdate(usegmt=True)})
+        headers.update({"Content-Length": str(len(body)), **response.headers})
+        start_line = httputil.ResponseStartLine("HTTP/1.1", response.status, HTTPStatus(response.status).phrase)
         self._connection.write_headers(start_line, headers, b"" if self._method == "HEAD" else body)
         self._connection.finish()
 
-    async def _answer(self) -> Answer:
+    async def _build_response(self) -> Response:
         if self._version == "HTTP/1.1" and "Host" not in self._headers:
-            return Answer("the request has no Host header\n", status=400)
+            return Response("the request has no Host header\n", status=400)
         if len(self._body) > MAX_BODY:
-            return Answer(f"the body has more than {MAX_BODY} bytes\n", status=413)
+            return Response(f"the body has more than {MAX_BODY} bytes\n", status=413)
         query = tuple(parse_qsl(self._query, keep_blank_values=True, errors="surrogateescape"))
         try:
-            answer = self._handler(
+            response = self._handler(
                 Request(self._method, self._path, dict(query), self._headers, bytes(self._body), query)
             )
-            return answer if isinstance(answer, Answer) else await answer
+            return response if isinstance(response, Response) else await response
         except Exception:
             log.exception("%s %s failed", self._method, self._path)
-            return Answer("500: Internal Server Error", status=500)
+            return Response("500: Internal Server Error", status=500)

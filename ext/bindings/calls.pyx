@@ -79,7 +79,7 @@ cdef class _Pending(_Future):
     cdef dict own  # results of a multi-key read, starting with the values that the transaction has cached
     cdef int64_t ended_ns
 
-    cdef object answer(self):
+    cdef object build_result(self):
         cdef Call* call = self.call
         cdef size_t row
         if self.shape == VALUE:
@@ -162,12 +162,12 @@ cdef class Caller:
                 self.complete(pending.call).end(None)
 
     def _receive(self):
-        cdef list answered = self.take_ended()
+        cdef list completed = self.take_ended()
         cdef _Pending pending
         cdef int64_t now, flushed = now_ns()
         self.will_flush = True
         try:
-            for pending in answered:
+            for pending in completed:
                 if pending.callback is None:
                     continue
                 now = now_ns()
@@ -177,7 +177,7 @@ cdef class Caller:
                 self.waited_ns += now - pending.ended_ns
                 pending.resume_task(self.go_on)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
-            for pending in answered:
+            for pending in completed:
                 pending.end(None)
             raise
         finally:
@@ -212,9 +212,9 @@ cdef class Caller:
             pending.is_done = True
             pending.ended_ns = call.ended_ns
             pending.error = error
-            pending.value = pending.answer() if error is None else None
+            pending.value = pending.build_result() if error is None else None
         if pending.transaction is not None:
-            pending.transaction.answered(call, error)
+            pending.transaction.completed(call, error)
         self.queue.get().release(call)
         return pending
 
@@ -568,7 +568,7 @@ cdef class Transaction:
             if key not in writes:
                 self.access.add_key(call, key).is_locked = True
 
-    cdef answered(self, Call* call, error):
+    cdef completed(self, Call* call, error):
         """Update the transaction's state from a completed call, and send the calls that waited for it."""
         cdef size_t row
         self.state = call.transaction

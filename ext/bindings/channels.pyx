@@ -164,7 +164,7 @@ cdef class Channel:
         return 0
 
     @cython.final
-    cdef expect_answer(self, int64_t sent_ns, int64_t limit_ns):
+    cdef set_deadline(self, int64_t sent_ns, int64_t limit_ns):
         """Set the deadline for the oldest pending call. One timer serves many calls."""
         self.deadline_ns = sent_ns + limit_ns
         self.limit_ns = limit_ns

@@ -157,7 +157,7 @@ cdef class ClientLoop:
             try:
                 result = await direct.of(self._methods[kind](operation))
                 if type(result) is not result_type:
-                    result = self._result_of_answer(result)
+                    result = self._validate_result(result)
             except (CancelledError, Exception) as error:  # an error in a driver must not end the run
                 result = self._result_of_error(kind, error)
                 is_cancelled = isinstance(error, CancelledError)

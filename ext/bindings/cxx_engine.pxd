@@ -130,7 +130,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
     cdef enum class LockState(unsigned char):
         not_found_out
 
-    cdef cppclass LockAnswer:
+    cdef cppclass LockResolution:
         LockTicket ticket
         LockState state
         int64_t pause_ns
@@ -210,10 +210,10 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         void set_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +
         Wanted questions(int64_t) except +
-        void answered(string) except +
+        void on_response(string) except +
         void set_pd_leader(const string&, uint64_t) except +
         optional[LockQuestion] lock_question(int64_t) except +
-        void lock_answered(LockAnswer) except +
+        void complete_lock_query(LockResolution) except +
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +
         vector[StoreRow] take_store_counts() except +

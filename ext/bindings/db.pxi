@@ -203,33 +203,33 @@ cdef class DbCalls:
         self._open += 1
         return call
 
-    cdef int count_answer(self, Asked asked, subject, answer) except -1:
+    cdef int count_result(self, Asked asked, subject, response) except -1:
         cdef Sums* sums = &self._tally.sums
-        if asked == VALUE and answer is None:
+        if asked == VALUE and response is None:
             sums.keys_absent += 1
         elif asked == VALUE:
             sums.keys_found += 1
-            sums.bytes_read += size_of(subject) + size_of(answer)
+            sums.bytes_read += size_of(subject) + size_of(response)
         elif asked == VALUES:
-            sums.keys_found += len(answer)
-            sums.bytes_read += size_of_pairs(answer)
-            if len(answer) < len(subject):
-                sums.keys_absent += len(set(subject)) - len(answer)
+            sums.keys_found += len(response)
+            sums.bytes_read += size_of_pairs(response)
+            if len(response) < len(subject):
+                sums.keys_absent += len(set(subject)) - len(response)
         elif asked == PAIRS:
-            sums.keys_found += len(answer)
-            sums.keys_absent += not answer
-            for key, value in answer:
+            sums.keys_found += len(response)
+            sums.keys_absent += not response
+            for key, value in response:
                 sums.bytes_read += size_of(key) + size_of(value)
         elif asked == ROWS:
-            if len(answer) != 0:
-                sums.keys_found += len(answer)
-                sums.bytes_read += <size_t> answer._bytes_read
-            elif answer._is_query:
+            if len(response) != 0:
+                sums.keys_found += len(response)
+                sums.bytes_read += <size_t> response._bytes_read
+            elif response._is_query:
                 sums.keys_absent += 1
-            self.count_written(answer._bytes_written)
+            self.count_written(response._bytes_written)
         elif asked == SWAP:
             sums.swaps += 1
-            if answer[0]:
+            if response[0]:
                 sums.bytes_written += <size_t> subject
             else:
                 sums.lost_swaps += 1
@@ -296,12 +296,12 @@ cdef class _Call(_Relay):
         awaitable, self.awaitable = self.awaitable, None
         return awaitable
 
-    cdef object answered(self, answer):
-        self.db.count_answer(self.asked, self.subject, answer)
+    cdef object on_result(self, response):
+        self.db.count_result(self.asked, self.subject, response)
         if self.asked == SWAP:
-            answer = answer[0]
+            response = response[0]
         self.end(False)
-        return answer
+        return response
 
     cdef object failed(self, error):
         values, self.values = self.values, None
@@ -365,7 +365,7 @@ cdef class _Transaction(_Relay):
     cdef tuple arguments
     cdef Draw draw  # if set, replaces the arguments; restarted for each attempt
     cdef dict mode  # the arguments of `begin`
-    cdef object answer
+    cdef object response
     cdef Doing doing
     cdef Py_ssize_t conflicts
     cdef int64_t began_ns
@@ -391,13 +391,13 @@ cdef class _Transaction(_Relay):
             self.draw._start()
         return self.work(self.db, self.draw)
 
-    cdef object answered(self, answer):
+    cdef object on_result(self, response):
         cdef Sums* sums = &self.outer._tally.sums
         if self.doing == WORKING:
             self.db.check()
             if self.outer._forgotten is not None:
                 raise self.outer._forgotten
-            self.answer = answer
+            self.response = response
             self.doing = COMMITTING
             self.db.begin_waiting()
             self.commit_began_ns = monotonic_ns()
@@ -407,7 +407,7 @@ cdef class _Transaction(_Relay):
             self.outer._tally.calls_named("commit").record_call(self.commit_began_ns, False)
             sums.bytes_written += self.db._written
             self.keep_events()
-            return self.answer
+            return self.response
         self.conflicts += 1
         sums.repeated_transactions += 1
         sums.paused_ns += monotonic_ns() - self.failed_ns

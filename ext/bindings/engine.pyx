@@ -27,7 +27,7 @@ from cxx_engine cimport (
     Domain,
     ErrorRow,
     Learnt,
-    LockAnswer,
+    LockResolution,
     LockQuestion,
     LockState,
     LockTicket,
@@ -117,12 +117,12 @@ cdef class Engine(PhaseEngine):
     cdef CxxEngine* checked(self) except NULL:
         return <CxxEngine*> self.phase()
 
-    def learn(self, bytes answer not None, uint32_t field):
+    def learn(self, bytes response not None, uint32_t field):
         cdef CxxEngine* engine = self.checked()
         cdef char* text
         cdef Py_ssize_t size
         cdef Learnt learnt
-        PyBytes_AsStringAndSize(answer, &text, &size)
+        PyBytes_AsStringAndSize(response, &text, &size)
         cdef string_view message = string_view(text, size)
         with nogil:
             learnt = engine.learn(message, field)
@@ -142,8 +142,8 @@ cdef class Engine(PhaseEngine):
         ranges = [(<bytes> one.start, <bytes> one.end) for one in joined(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
-    def answered(self, str problem not None=""):
-        self.checked().answered(problem.encode())
+    def on_response(self, str problem not None=""):
+        self.checked().on_response(problem.encode())
 
     def set_pd_leader(self, str address not None, uint64_t cluster_id):
         self.checked().set_pd_leader(address.encode(), cluster_id)
@@ -167,14 +167,14 @@ cdef class Engine(PhaseEngine):
             question.deadline_ns,
         )
 
-    def lock_answered(self, ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""):
-        cdef LockAnswer answer
-        answer.ticket.thread, answer.ticket.client, answer.ticket.turn, answer.ticket.lock_ts = ticket
-        answer.state = LockState.not_found_out if state is None else <LockState> <unsigned char> state
-        answer.pause_ns = pause_ns
-        answer.commit_ts = commit_ts
-        answer.problem = problem.encode()
-        self.checked().lock_answered(answer)
+    def complete_lock_query(self, ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""):
+        cdef LockResolution response
+        response.ticket.thread, response.ticket.client, response.ticket.turn, response.ticket.lock_ts = ticket
+        response.state = LockState.not_found_out if state is None else <LockState> <unsigned char> state
+        response.pause_ns = pause_ns
+        response.commit_ts = commit_ts
+        response.problem = problem.encode()
+        self.checked().complete_lock_query(response)
 
     def lost_stores(self):
         cdef CxxEngine* engine = self.checked()

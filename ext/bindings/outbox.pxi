@@ -20,7 +20,7 @@ cdef class Outbox:
     cdef int64_t began_ns  # arrival time of the response that led to the first held statement
     cdef object __weakref__
 
-    cdef use_answer(self, SqlChannel channel):
+    cdef process_response(self, SqlChannel channel):
         cdef int64_t now = now_ns()
         if self.held and now - self.began_ns > HOLD_NS:
             self.send_held()
@@ -28,7 +28,7 @@ cdef class Outbox:
             self.began_ns = now
         self.is_holding = True
         try:
-            channel.use_answer()
+            channel.process_response()
         finally:
             self.is_holding = False
             if self.held and not self.is_scheduled:
@@ -46,7 +46,7 @@ cdef class Outbox:
         held, self.held = self.held, []
         for channel in held:
             if channel.current is not None:  # otherwise it was closed
-                channel.expect_answer(now, channel.current.limit_ns)
+                channel.set_deadline(now, channel.current.limit_ns)
         for channel in held:
             channel.send_output()
 

@@ -68,7 +68,7 @@ cdef class RedisChannel(Channel):
     cdef int64_t call_limit_ns
     cdef list unsent
     cdef object waiting  # the requests in flight, oldest first
-    cdef list answered  # completed requests whose tasks are not resumed yet
+    cdef list completed  # completed requests whose tasks are not resumed yet
     cdef list arrays  # the array that is being filled at each nesting depth
     cdef bint will_send  # whether a send is already planned for this event loop iteration
     cdef bint is_retired
@@ -77,7 +77,7 @@ cdef class RedisChannel(Channel):
         self.parser.max_bytes = max_bytes
         self.errors = errors
         self.call_limit_ns = <int64_t> (seconds * 1e9)
-        self.unsent, self.waiting, self.answered, self.arrays = [], _deque(), [], []
+        self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []
         self.open(wire, fd, server, max_bytes)
 
     def ask(self, bytes commands not None, Py_ssize_t count):
@@ -94,7 +94,7 @@ cdef class RedisChannel(Channel):
             self.loop.call_soon(self._send_unsent)
         return exchange
 
-    def close_when_answered(self):
+    def close_when_idle(self):
         self.is_retired = True
         if not self.unsent and not self.waiting:
             self.close()
@@ -109,7 +109,7 @@ cdef class RedisChannel(Channel):
             return
         cdef int64_t sent_ns = now_ns()
         if not self.waiting:
-            self.expect_answer(sent_ns, self.call_limit_ns)
+            self.set_deadline(sent_ns, self.call_limit_ns)
         for exchange in self.unsent:
             exchange.sent_ns = sent_ns
             self.out.bytes(view(exchange.commands))
@@ -131,7 +131,7 @@ cdef class RedisChannel(Channel):
             if self.parser.has_ended():
                 exchange.missing -= 1
                 if exchange.missing == 0:
-                    self.answered.append(self.waiting.popleft())
+                    self.completed.append(self.waiting.popleft())
                     self.arrays.clear()
                     self.parser.begin_result()
         return arrived.size() - left.size()
@@ -161,26 +161,26 @@ cdef class RedisChannel(Channel):
     cdef finish_calls(self):
         """Resume the tasks whose replies have arrived, then send all their next commands with one write."""
         cdef Exchange exchange
-        if not self.answered:
+        if not self.completed:
             return
-        answered, self.answered = self.answered, []
+        completed, self.completed = self.completed, []
         self.deadline_ns = 0
         if self.waiting:
-            self.expect_answer((<Exchange> self.waiting[0]).sent_ns, self.call_limit_ns)
+            self.set_deadline((<Exchange> self.waiting[0]).sent_ns, self.call_limit_ns)
         self.will_send = True
         try:
-            for exchange in answered:
+            for exchange in completed:
                 if not exchange.is_done:
                     exchange.is_done, exchange.value = True, exchange.replies
                     exchange.resume_task(self.go_on)
         finally:
             self.send_unsent()
         if self.is_retired:
-            self.close_when_answered()
+            self.close_when_idle()
 
     cdef fail_calls(self, str error, str detail):
         cdef Exchange exchange
-        for exchange in self.answered:
+        for exchange in self.completed:
             exchange.value = exchange.replies
             exchange.end(None)
         for exchange in self.waiting:
@@ -189,4 +189,4 @@ cdef class RedisChannel(Channel):
                 error, detail = "connection_lost", f"the connection was closed for another call: {detail}"
         for exchange in self.unsent:
             exchange.end(self.errors.lost("connection_lost", detail, False))
-        self.unsent, self.waiting, self.answered, self.arrays = [], _deque(), [], []
+        self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []

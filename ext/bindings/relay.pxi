@@ -15,9 +15,9 @@ cdef object CoroutineType = _CoroutineType
 cdef class _Relay:
     """A hand-written coroutine that delegates to other awaitables.
 
-    A subclass's `begin` returns the first awaitable. `answered` receives its result and `failed` its exception. Each
+    A subclass's `begin` returns the first awaitable. `on_result` receives its result and `failed` its exception. Each
     then returns the final result, raises, or continues with `wait_for`. `failed` also receives the exceptions of
-    `begin` and `answered`.
+    `begin` and `on_result`.
     """
 
     cdef object steps  # the iterator of the current awaitable
@@ -27,7 +27,7 @@ cdef class _Relay:
     cdef object begin(self):
         raise NotImplementedError
 
-    cdef object answered(self, answer):
+    cdef object on_result(self, response):
         raise NotImplementedError
 
     cdef object failed(self, error):
@@ -63,7 +63,7 @@ cdef class _Relay:
                 else:
                     raise thrown
                 self.steps = None
-                value = self.answered(value)
+                value = self.on_result(value)
             except BaseException as error:
                 self.steps = None
                 value = self.failed(error)

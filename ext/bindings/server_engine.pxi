@@ -6,7 +6,7 @@ from cxx_servers cimport StatementCounts
 cdef extern from *:
     """
     #include <stdexcept>
-    /// `answer` returns false if Python has raised; its words are then the message.
+    /// `reply` returns false if Python has raised; its words are then the message.
     static ycsbpy::servers::Ask ask_through(
         bool (*answer)(void*, const ycsbpy::servers::Words&, ycsbpy::servers::Words&), void* function) {
         return [=](const ycsbpy::servers::Words& question) {
@@ -30,17 +30,17 @@ cdef list encoded(words):
     return result
 
 
-cdef cbool answered(void* function, const vector[string]& question, vector[string]& words) noexcept with gil:
-    cdef vector[string] answer
+cdef cbool call_python_handler(void* function, const vector[string]& question, vector[string]& words) noexcept with gil:
+    cdef vector[string] reply
     cdef list asked
     cdef cbool is_answered = True
     try:
         asked = question
-        answer = encoded((<object> function)(asked))
+        reply = encoded((<object> function)(asked))
     except BaseException as error:
-        answer = [repr(error).encode(errors="replace")]
+        reply = [repr(error).encode(errors="replace")]
         is_answered = False
-    words.swap(answer)
+    words.swap(reply)
     return is_answered
 
 
@@ -101,16 +101,16 @@ cdef class Wire:
 @cython.final
 @cython.no_gc_clear
 cdef class ServerEngine(PhaseEngine):
-    def __init__(self, source, str codec not None, answer, *, uint64_t max_message_bytes, **general):
+    def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
         cdef ServerPlan plan
         self.fill(&plan, source, general)
         plan.codec = codec.encode()
         plan.max_message_bytes = max_message_bytes
-        self._kept.append(answer)
+        self._kept.append(reply)
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
             source._capsule(), "ycsbpy.OperationSource"
         )
-        self._engine.reset(new CxxServerEngine(plan, dereference(drawn), ask_through(answered, <void*> answer)))
+        self._engine.reset(new CxxServerEngine(plan, dereference(drawn), ask_through(call_python_handler, <void*> reply)))
 
     cdef CxxServerEngine* checked(self) except NULL:
         return <CxxServerEngine*> self.phase()

@@ -18,7 +18,7 @@ cdef class Shortcut:
     cdef object current_task
     cdef object enter_task
     cdef object leave_task
-    cdef object on_answer  # `_resume`, bound only once
+    cdef object on_result  # `_resume`, bound only once
     cdef object call  # what the coroutine awaits; None while it runs
     cdef object call_type  # the type of the last native call
     cdef bint has_stepped  # whether the task's next step has already run; its outcome is in the next two fields
@@ -73,8 +73,8 @@ cdef class Shortcut:
 
     def add_done_callback(self, callback, *, context):
         self.task, self.wake_task = self.current_task(self._loop), callback
-        self.context, self.on_answer = context, self._resume
-        self.call._resume_with(self.on_answer, context)
+        self.context, self.on_result = context, self._resume
+        self.call._resume_with(self.on_result, context)
 
     def result(self):
         """Return None. The coroutine receives results and errors directly from the calls that it awaits."""
@@ -109,7 +109,7 @@ cdef class Shortcut:
             if status == PYGEN_RETURN:
                 raise StopIteration(value)
             if self.cancellation is None and self.is_call(value):
-                value._resume_with(self.on_answer, self.context)
+                value._resume_with(self.on_result, self.context)
                 self.call = value
             else:
                 self.has_stepped, self.yielded = True, value
@@ -118,7 +118,7 @@ cdef class Shortcut:
 
     cdef return_to_task(self):
         task, wake_task, cancellation = self.task, self.wake_task, self.cancellation
-        self.task = self.wake_task = self.on_answer = self.cancellation = None
+        self.task = self.wake_task = self.on_result = self.cancellation = None
         self.task_must_throw = False
         wake_task(self)
         # The task now holds the coroutine's awaitable and can cancel it. The cancellation was counted already.

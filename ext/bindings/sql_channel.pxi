@@ -158,7 +158,7 @@ cdef class SqlChannel(Channel):
         self.current = request
         self.was_in_transaction = codec.reply.is_in_transaction
         self.sent_ns = now_ns()
-        self.expect_answer(self.sent_ns, request.limit_ns)
+        self.set_deadline(self.sent_ns, request.limit_ns)
         if request.take_types():
             return self.send_current()
         self.is_reversible = True
@@ -234,7 +234,7 @@ cdef class SqlChannel(Channel):
             codec.describe(view(text))
         self.send_output()
 
-    cdef bint answers_question(self, Reply* reply) except -1:
+    cdef bint handle_type_reply(self, Reply* reply) except -1:
         """Process the reply to a parameter type lookup.
 
         Return false for an error that the SQL text did not cause. The statement then fails with that error.
@@ -255,14 +255,14 @@ cdef class SqlChannel(Channel):
         return self.codec.get().receive(arrived)
 
     cdef finish_calls(self):
-        self.outbox.use_answer(self)
+        self.outbox.process_response(self)
 
-    cdef use_answer(self):
+    cdef process_response(self):
         cdef Request request = self.current
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:
             return
-        if self.questions is not None and self.answers_question(reply):
+        if self.questions is not None and self.handle_type_reply(reply):
             return
         if self.codec.get().displaced != 0:
             self.errors.displaced(self.server, self.codec.get().displaced)
@@ -272,7 +272,7 @@ cdef class SqlChannel(Channel):
             return
         if error is None:
             try:
-                rows = self.answer_to(request, reply)
+                rows = self.build_result(request, reply)
             except (ValueError, ArithmeticError):
                 return self.lose("connection_lost", "a number in a reply has wrong digits")
         reply.clear()
@@ -298,7 +298,7 @@ cdef class SqlChannel(Channel):
             return error
         return None
 
-    cdef Rows answer_to(self, Request request, Reply* reply):
+    cdef Rows build_result(self, Request request, Reply* reply):
         cdef Rows rows = rows_of(reply, request.origin.only_counts_rows)
         cdef int effect = request.statement.effect
         if request.statement.returns_changed and reply.rows != 0:  # MariaDB does not count them with RETURNING

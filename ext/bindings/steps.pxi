@@ -86,7 +86,7 @@ cdef class _Performance(_Relay):
         transaction.draw = draw
         return transaction
 
-    cdef object answered(self, answer):
+    cdef object on_result(self, response):
         self.db.check()
         if self.step._has_sessions:
             self.db._calls.check_ended()
@@ -127,7 +127,7 @@ cdef class RecordLoop(_Relay):
     cdef object begin(self):
         return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
 
-    cdef object answered(self, answer):
+    cdef object on_result(self, response):
         self.db.check()
         self.end_record()
         self.count += 1

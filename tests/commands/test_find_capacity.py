@@ -19,7 +19,7 @@ from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.report.capacity_curve import answer, capacity_lines
+from ycsbpy.report.capacity_curve import capacity_lines, describe_capacity
 from ycsbpy.runner.phase_runner import PhaseOrder, run_here
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -182,7 +182,7 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
     assert len(too_fast) == 2
     assert (found.capacity.limit, found.capacity.high) == (Limit.CLIENT, None)
     assert all(point.met for point in found.capacity.points)
-    assert answer(found.capacity)[0] == "At least 40.0 operations per second meet p99 < 100ms."
+    assert describe_capacity(found.capacity)[0] == "At least 40.0 operations per second meet p99 < 100ms."
     assert [problem.title for problem in found.problems] == ["This client is the limit"]
 
 
@@ -231,8 +231,8 @@ def test_without_a_result_no_rate_is_shown() -> None:
 def test_only_a_rate_that_was_held_is_said_to_meet_the_objectives() -> None:
     found, _ = search("p99 < 100ms")
     assert found.capacity is not None
-    assert "About" not in answer(found.capacity)[0]
-    sentence, interval = answer(replace(found.capacity, held=False))
+    assert "About" not in describe_capacity(found.capacity)[0]
+    sentence, interval = describe_capacity(replace(found.capacity, held=False))
     assert re.fullmatch("About [0-9.]+ operations per second may meet p99 < 100ms.", sentence)
     assert "95 % interval" in interval
 
@@ -250,8 +250,8 @@ def test_an_interruption_before_the_limit_was_narrowed_down() -> None:
     found, _ = search("p99 < 100ms")
     assert found.capacity is not None
     capacity = replace(found.capacity, limit=Limit.INTERRUPT, held=False)
-    assert answer(replace(capacity, rate=0, low=0, high=100)) == ["No tested rate met p99 < 100ms."]
-    sentence, interval = answer(replace(capacity, rate=10, low=10, high=100))
+    assert describe_capacity(replace(capacity, rate=0, low=0, high=100)) == ["No tested rate met p99 < 100ms."]
+    sentence, interval = describe_capacity(replace(capacity, rate=10, low=10, high=100))
     assert sentence == "10.0 operations per second meet p99 < 100ms."
     assert interval.startswith("The limit is between 10.0 and 100; ")
 

@@ -304,6 +304,6 @@ class OneHangs:
 
 
 def test_a_worker_that_does_not_answer_is_named(monkeypatch):
-    monkeypatch.setattr("ycsbpy.fleet.dask_workers.ANSWER_S", 0.01)
+    monkeypatch.setattr("ycsbpy.fleet.dask_workers.STARTUP_TIMEOUT_S", 0.01)
     with pytest.raises(ClusterError, match="worker tcp://host1:1: no response"):
         asyncio.run(_hosts(OneHangs(), "tcp://host:1"))

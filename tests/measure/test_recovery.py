@@ -10,7 +10,7 @@ import reportkit
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.recovery import COMPLETE, PD_ANSWERS, Recovery, recovery_of
+from ycsbpy.measure.recovery import COMPLETE, PD_RECOVERED_TEXT, Recovery, recovery_of
 from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.observe.events import with_recovery
@@ -117,7 +117,7 @@ def test_replicas_that_are_still_missing() -> None:
 def test_nobody_looks_for_missing_replicas_any_more() -> None:
     """The table has become too large, or PD does not answer."""
     rates, missing = windows(100, 100, 0, 100, 100), [event(2, "lost"), event(3, "replicas", "1 Region")]
-    silent, back = event(3.5, "pd", "PD does not respond"), event(4, "pd", PD_ANSWERS)
+    silent, back = event(3.5, "pd", "PD does not respond"), event(4, "pd", PD_RECOVERED_TEXT)
     back_in_an_old_report = event(4, "pd", "PD answers again")
     for events, is_missing in (([silent], False), ([silent, back], True), ([silent, back_in_an_old_report], True)):
         recovery = recovery_of(rates, START, [*missing, *events])

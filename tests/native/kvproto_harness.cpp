@@ -61,12 +61,12 @@ bool is_list(std::uint32_t command) {
            command == static_cast<std::uint32_t>(kvproto::Command::raw_batch_get);
 }
 
-bool show(std::uint64_t id, const kvproto::Answer& answer, std::ostream& out) {
-    out << id << ' ' << answer.command << ' ' << answer.has_region_error << ' ' << hex(answer.region_error) << ' '
-        << hex(answer.error) << ' ' << answer.not_found << ' ' << hex(answer.value) << ' ';
+bool show(std::uint64_t id, const kvproto::Response& response, std::ostream& out) {
+    out << id << ' ' << response.command << ' ' << response.has_region_error << ' ' << hex(response.region_error) << ' '
+        << hex(response.error) << ' ' << response.not_found << ' ' << hex(response.value) << ' ';
     bool good = true;
-    if (is_list(answer.command)) {
-        good = kvproto::each_pair(answer, [&](const kvproto::Pair& pair) {
+    if (is_list(response.command)) {
+        good = kvproto::each_pair(response, [&](const kvproto::Pair& pair) {
             out << hex(pair.key) << '=' << hex(pair.value) << '=' << pair.has_error << ',';
         });
     }
@@ -74,12 +74,12 @@ bool show(std::uint64_t id, const kvproto::Answer& answer, std::ostream& out) {
     return good;
 }
 
-std::string answers(const std::string& message) {
+std::string responses(const std::string& message) {
     std::ostringstream out;
     kvproto::BatchReader reader;
     bool good = true;
-    good = reader.read(message, [&](std::uint64_t id, const kvproto::Answer& answer) {
-        good = show(id, answer, out) && good;
+    good = reader.read(message, [&](std::uint64_t id, const kvproto::Response& response) {
+        good = show(id, response, out) && good;
     }) && good;
     return good ? out.str() : "bad";
 }
@@ -188,7 +188,7 @@ int main() {
         std::string what;
         CHECK(words >> what);
         if (what == "answers") {
-            std::cout << answers(bytes(words));
+            std::cout << responses(bytes(words));
         } else if (what == "error") {
             std::cout << error(bytes(words));
         } else if (what == "region") {

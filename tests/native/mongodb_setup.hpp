@@ -6,6 +6,6 @@
 
 inline kit::Setup mongodb_setup() {
     return {.codec = [](auto& context) { return std::make_unique<ycsbpy::mongodb::Codec>(context); },
-            .answer = {},
+            .response = {},
             .login = {"t", "db", "", ""}};
 }

@@ -87,7 +87,7 @@ Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, co
             if (!engine.questions(10'000'000).empty()) {
                 tell(engine.regions(), address);
                 engine.set_pd_leader(address, 1);
-                engine.answered("");
+                engine.on_response("");
             }
         }
     });
@@ -252,17 +252,17 @@ void threads_have_enough_clients_for_all_stores() {
 
 void counts_of_stores_start_from_zero() {
     StoreCounts counts;
-    counts.answered(1, 5'000'000);
+    counts.on_response(1, 5'000'000);
     counts.failed(1);
     StoreCounts first;
     counts.move_to(first);
     CHECK(first.rows().size() == 1 && first.rows()[0].failed == 1);
 
-    counts.answered(1, 1'000);
+    counts.on_response(1, 1'000);
     StoreCounts second;
     counts.move_to(second);
     StoreCounts only;
-    only.answered(1, 1'000);
+    only.on_response(1, 1'000);
     CHECK(second.rows().size() == 1 && second.rows()[0].failed == 0);
     CHECK(second.rows()[0].service == only.rows()[0].service);
 

@@ -142,8 +142,8 @@ void test_memcomparable() {
 
 void test_answers() {
     kvproto::BatchReader reader;
-    std::map<std::uint64_t, kvproto::Answer> found;
-    const auto take = [&](std::uint64_t id, const kvproto::Answer& answer) { found[id] = answer; };
+    std::map<std::uint64_t, kvproto::Response> found;
+    const auto take = [&](std::uint64_t id, const kvproto::Response& response) { found[id] = response; };
     const std::string both = from_hex("0a027a000a066a041a02763112020001");
     CHECK(reader.read(both, take));
     CHECK(found.size() == 2 && found[0].command == 15 && found[1].command == 13 && found[1].value == "v1");
@@ -169,7 +169,7 @@ void test_answers() {
 void test_hostile_bytes() {
     const std::string both = from_hex("0a027a000a066a041a02763112020001");
     kvproto::BatchReader reader;
-    const auto ignore = [](std::uint64_t, const kvproto::Answer&) {};
+    const auto ignore = [](std::uint64_t, const kvproto::Response&) {};
     for (std::size_t size = 1; size < both.size(); ++size) {
         const std::vector<char> cut(both.begin(), both.begin() + static_cast<std::ptrdiff_t>(size));  // for ASan
         static_cast<void>(reader.read({cut.data(), cut.size()}, ignore));
@@ -202,30 +202,30 @@ void test_pairs() {
         "0a00"
         "12026b32"
         "12020a7f");
-    kvproto::Answer answer;
-    CHECK(kvproto::read_answer(19, std::string_view(body).substr(0, body.size() - 4), answer));
+    kvproto::Response response;
+    CHECK(kvproto::read_response_body(19, std::string_view(body).substr(0, body.size() - 4), response));
     std::string seen;
-    CHECK(kvproto::each_pair(answer, [&](const kvproto::Pair& pair) {
+    CHECK(kvproto::each_pair(response, [&](const kvproto::Pair& pair) {
         seen += std::string(pair.key) + "=" + std::string(pair.value) + (pair.has_error ? "!" : "") + " ";
     }));
     CHECK(seen == "k1=v1 k2=! ");
-    CHECK(kvproto::read_answer(19, body, answer));
-    CHECK(!kvproto::each_pair(answer, [](const kvproto::Pair&) {}));
+    CHECK(kvproto::read_response_body(19, body, response));
+    CHECK(!kvproto::each_pair(response, [](const kvproto::Pair&) {}));
 }
 
 void test_region_errors() {
     const std::string not_leader = from_hex("0a160a0a6e6f74206c656164657212080802120408071004");
     const std::string epoch = from_hex("0a190a0565706f63682a100a0e08022204080110012a0408031001");
-    kvproto::Answer answer;
-    CHECK(kvproto::read_answer(13, not_leader, answer));
-    CHECK(answer.has_region_error);
+    kvproto::Response response;
+    CHECK(kvproto::read_response_body(13, not_leader, response));
+    CHECK(response.has_region_error);
     kvproto::RegionError error;
-    CHECK(kvproto::read_region_error(answer.region_error, error));
+    CHECK(kvproto::read_region_error(response.region_error, error));
     CHECK(error.kind == kvproto::RegionErrorKind::not_leader && error.message == "not leader");
     CHECK(error.leader.id == 7 && error.leader.store_id == 4);
-    CHECK(kvproto::read_answer(13, epoch, answer));
+    CHECK(kvproto::read_response_body(13, epoch, response));
     error = {};
-    CHECK(kvproto::read_region_error(answer.region_error, error));
+    CHECK(kvproto::read_region_error(response.region_error, error));
     CHECK(error.kind == kvproto::RegionErrorKind::epoch_not_match && error.current.size() == 1);
     CHECK(error.current[0].id == 2 && error.current[0].epoch.version == 1 && error.current[0].peers[0].id == 3);
     error = {};

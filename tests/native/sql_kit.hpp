@@ -16,7 +16,7 @@ using Values = std::vector<std::optional<std::string>>;
 /// A statement has at most two keys or rows. Without batches, the one for reads is prepared at once.
 template <class Session>
 Setup sql_setup(bool is_batch, std::size_t max_prepared) {
-    const auto answer = [=](const Words& question) {
+    const auto response = [=](const Words& question) {
         if (question[0] == "settings") {
             return Words{"0", is_batch ? "1" : "0", "2", "2", std::to_string(max_prepared), "40000000"};
         }
@@ -29,7 +29,7 @@ Setup sql_setup(bool is_batch, std::size_t max_prepared) {
         return Words{text};
     };
     const auto codec = [](servers::Context& context) { return std::make_unique<sql::SqlCodec<Session>>(context); };
-    return {codec, answer, {"s_"}};
+    return {codec, response, {"s_"}};
 }
 
 inline std::string little(std::uint64_t value, std::size_t size) {

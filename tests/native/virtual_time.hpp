@@ -185,7 +185,7 @@ class World {
             return false;
         }
         _directory(*_shared, wanted);
-        _shared->answer(std::move(wanted), "");
+        _shared->reply(std::move(wanted), "");
         return true;
     }
 

@@ -10,7 +10,7 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_facts import Counters, Probe
-from ycsbpy.measure.silences import no_answers
+from ycsbpy.measure.silences import stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import too_few_clients
@@ -58,7 +58,7 @@ def test_each_silence_is_counted_without_a_target_too():
     assert list(map(str, summary.problems)) == [
         "No responses: operations got no response about 3 s after the start, for at least 3 s"
     ]
-    assert no_answers(replace(summary, windows=[*summary.windows] * 2)).text.endswith(
+    assert stall_warning(replace(summary, windows=[*summary.windows] * 2)).text.endswith(
         "1 more time, last after about 3 s"
     )
 
@@ -113,7 +113,7 @@ def test_of_several_servers_only_the_silent_ones_have_stopped(silent, verdict):
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
     asked_ns = summary.started_wall_ns + 4 * SECOND
     probe = Probe(asked_ns, asked_ns + SECOND, is_answered=False, servers=3, silent=silent)
-    assert verdict in no_answers(with_diagnosis(summary, Diagnosis(1.0, _counters=Counters(probes=(probe,))))).text
+    assert verdict in stall_warning(with_diagnosis(summary, Diagnosis(1.0, _counters=Counters(probes=(probe,))))).text
 
 
 def test_pauses_slow_operations_and_refusals_are_no_silence():
@@ -123,16 +123,16 @@ def test_pauses_slow_operations_and_refusals_are_no_silence():
         await clock.sleep_ns(10 * MS)
         return OK if number < 10 else Result(Outcome.FAILED, error="read_only")
 
-    assert no_answers(go(clock, replace(PLAN, target=0.25, seconds=20), taking(clock, MS))) is None
-    assert no_answers(go(clock, PhasePlan(Phase.RUN, 5), taking(clock, 3 * SECOND))) is None
-    assert no_answers(go(clock, PLAN, refuse)) is None
+    assert stall_warning(go(clock, replace(PLAN, target=0.25, seconds=20), taking(clock, MS))) is None
+    assert stall_warning(go(clock, PhasePlan(Phase.RUN, 5), taking(clock, 3 * SECOND))) is None
+    assert stall_warning(go(clock, PLAN, refuse)) is None
 
 
 def test_the_sleep_of_a_scenario_is_no_silence():
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, 3000))
     (name,) = summary.by_kind
-    assert no_answers(summary) is not None
-    assert no_answers(replace(summary, calls={name: CallCounts(own_ns=3200 * MS)})) is None
+    assert stall_warning(summary) is not None
+    assert stall_warning(replace(summary, calls={name: CallCounts(own_ns=3200 * MS)})) is None
 
 
 def test_a_busy_machine_is_shown_beside_too_few_clients():

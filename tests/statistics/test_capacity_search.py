@@ -14,7 +14,7 @@ from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.statistics.capacity_search import Answer
+    from ycsbpy.statistics.capacity_search import SearchResult
 
     Cluster = Callable[[float, int], Sequence[float]]
 
@@ -27,7 +27,7 @@ def search_on(
     most_steps: int | None = None,
     length_s: float = 180,
     max_rate: float = float("inf"),
-) -> Answer:
+) -> SearchResult:
     """Search on a cluster without noise. ``late_shares(rate, second)`` has the share of late operations for each
     objective."""
     search, seconds = CapacitySearch(shares, first_rate, seconds=length_s, max_rate=max_rate), count()
@@ -37,7 +37,7 @@ def search_on(
         while not is_over:
             late = late_shares(step.rate, next(seconds))
             is_over = search.add_second([(round(step.rate), round(share * step.rate)) for share in late])
-    return search.answer()
+    return search.result()
 
 
 def steep(capacity: float, allowed: float = 0.01) -> Cluster:

@@ -16,7 +16,7 @@ from scripted_cluster import CLUSTER_ID, ScriptedCluster
 
 from ycsbpy._native.workload import encode_row
 from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.lock_questions import LockAnswer, LockState
+from ycsbpy.databases.tikv.lock_questions import LockResolution, LockState
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -144,16 +144,16 @@ _METHODS = {
 class Settled:
     """A ``LockResolver`` with prepared answers. ``asked`` has the arguments of all questions."""
 
-    def __init__(self, *, locks: Sequence[LockAnswer | None] = (), commits: Sequence[int | str] = ()) -> None:
+    def __init__(self, *, locks: Sequence[LockResolution | None] = (), commits: Sequence[int | str] = ()) -> None:
         """``locks`` are the answers of ``resolve``; with ``None``, there is none. ``commits`` are the answers of
         ``settle``: a commit timestamp, 0, or why it cannot be found out."""
-        self._locks = list(locks) or [LockAnswer(LockState.REMOVED)]
+        self._locks = list(locks) or [LockResolution(LockState.REMOVED)]
         self._commits = list(commits)
         self.asked: list[Any] = []
 
-    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockAnswer]:
+    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockResolution]:
         self.asked.append((kvrpcpb.LockInfo.FromString(lock), start_ts, is_write))
-        answer: Future[LockAnswer] = Future()
+        answer: Future[LockResolution] = Future()
         if (prepared := self._locks.pop(0) if len(self._locks) > 1 else self._locks[0]) is not None:
             answer.set_result(prepared)
         return answer

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ycsbpy.statistics.capacity_search import Answer, CapacitySearch
+    from ycsbpy.statistics.capacity_search import CapacitySearch, SearchResult
 
 CAPACITIES = {(8, 2): 0.7733, (8, 20): 0.9851}
 """(servers, limit in service times) → utilisation."""
@@ -29,7 +29,7 @@ class SimulatedQueue:
         self._servers, self._service, self._limit = servers, service, limit * service
         self._random = random.Random(seed)
 
-    def search(self, search: CapacitySearch) -> Answer:
+    def search(self, search: CapacitySearch) -> SearchResult:
         """Do what a search wants until it ends."""
         while (step := search.next_step()) is not None:
             seconds = self._run(step.rate)
@@ -37,7 +37,7 @@ class SimulatedQueue:
                 next(seconds)
             while not search.add_second([next(seconds)]):
                 pass
-        return search.answer()
+        return search.result()
 
     def _run(self, rate: float) -> Iterator[tuple[int, int]]:
         """Serve operations at a rate, and yield the number of operations and of late ones in each second."""

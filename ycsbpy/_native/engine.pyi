@@ -197,7 +197,7 @@ class Engine(PhaseEngine):
         txn_timestamps: int = 1,
         **general: Any,
     ) -> None: ...
-    def learn(self, answer: bytes, field: int) -> tuple[int, bytes]:
+    def learn(self, response: bytes, field: int) -> tuple[int, bytes]:
         """Add the Regions in a response from PD. ``field`` is the number of the field that has them: 4 in a
         ``ScanRegionsResponse``, 2 in a ``BatchScanRegionsResponse``. Returns the number of Regions, and the end key of
         the last one as PD encodes it. Raises ``ValueError`` if the response is invalid."""
@@ -215,7 +215,7 @@ class Engine(PhaseEngine):
         look up PD's leader again because timestamps fail). After the phase, an empty result is returned at once.
         """
 
-    def answered(self, problem: str = "") -> None:
+    def on_response(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
         Pass the results to ``Engine.learn``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the error
@@ -235,7 +235,7 @@ class Engine(PhaseEngine):
         The primary and the keys are set only if the lock is empty. The values are arguments for a ``LockResolver``.
         """
 
-    def lock_answered(
+    def complete_lock_query(
         self,
         ticket: tuple[int, int, int, int],
         state: int | None,
@@ -309,7 +309,7 @@ class Wire:
 class ServerEngine(PhaseEngine):
     """Runs one phase on a database other than TiKV, with a protocol codec from ``ext/servers/worker/codecs.cpp``.
 
-    The codec calls ``answer`` from the engine's threads when it needs information from Python. A connection is closed
+    The codec calls ``reply`` from the engine's threads when it needs information from Python. A connection is closed
     if a message exceeds ``max_message_bytes`` bytes.
     """
 
@@ -317,7 +317,7 @@ class ServerEngine(PhaseEngine):
         self,
         source: OperationSource | OperationQueue,
         codec: str,
-        answer: Callable[[list[bytes]], Sequence[bytes | str | int]],
+        reply: Callable[[list[bytes]], Sequence[bytes | str | int]],
         *,
         max_message_bytes: int,
         **general: Any,

@@ -417,7 +417,7 @@ class ClientLoop:
     """The loop in which each coroutine client takes, executes and records operations.
 
     ``shared`` is the ``PhaseState``. ``not_started`` is the result of an operation that was generated but never sent. A
-    subclass provides ``_result_of_answer(answer)`` to convert return values of other types, and
+    subclass provides ``_validate_result(answer)`` to convert return values of other types, and
     ``_result_of_error(kind, error)`` to convert exceptions.
     """
 

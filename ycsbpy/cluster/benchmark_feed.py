@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["BenchmarkFeed", "playground_at"]
 
-ANSWER_S = 2.0
+RESPONSE_TIMEOUT_S = 2.0
 
 
 def playground_at(endpoints: Collection[str]) -> Home | None:
@@ -68,4 +68,4 @@ class BenchmarkFeed(NullObserver):
     def _send(self) -> None:
         with suppress(YcsbpyError):
             while (report := self._reports.get()) is not None:
-                control.call(self._home, "benchmark", report, timeout_s=ANSWER_S)
+                control.call(self._home, "benchmark", report, timeout_s=RESPONSE_TIMEOUT_S)

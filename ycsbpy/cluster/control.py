@@ -56,18 +56,18 @@ def call(
     reports, or ``ClusterError`` if the host does not respond.
     """
     try:
-        with _connected(home) as line, line.makefile("rb") as answers:
+        with _connected(home) as line, line.makefile("rb") as responses:
             line.settimeout(timeout_s)
             line.sendall(dumps({"do": do, **arguments}).encode() + b"\n")
-            for text in iter(lambda: answers.readline(MAX_LINE_BYTES), b""):
-                answer = json.loads(text)
-                if "message" in answer:
+            for text in iter(lambda: responses.readline(MAX_LINE_BYTES), b""):
+                response = json.loads(text)
+                if "message" in response:
                     if notify is not None:
-                        notify(answer["message"])
-                elif "error" in answer:
-                    raise of_exit_code(answer.get("exit_code"), answer["error"])
+                        notify(response["message"])
+                elif "error" in response:
+                    raise of_exit_code(response.get("exit_code"), response["error"])
                 else:
-                    return answer["ok"]
+                    return response["ok"]
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
         raise ClusterError(f"the playground {home.tag} does not respond: {reason.lower()}") from None
@@ -156,14 +156,14 @@ class ControlServer:
         assert task is not None
         self._calls.add(task)
         try:
-            await self._answer(reader, writer)
+            await self._handle_request(reader, writer)
         except OSError:  # the client disconnected; its command has been carried out
             pass
         finally:
             self._calls.discard(task)
             writer.close()
 
-    async def _answer(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _handle_request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         def send(value: Mapping[str, Any]) -> None:
             if not writer.is_closing():
                 writer.write(dumps(value).encode() + b"\n")

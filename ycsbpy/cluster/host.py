@@ -127,7 +127,7 @@ class Host:
             with contextlib.suppress(FileNotFoundError):
                 self._home.socket.unlink()
             before, data = self._prepare_data(supervisor)
-            async with ControlServer(self._home, self._answer):
+            async with ControlServer(self._home, self._handle_command):
                 if self._keeps:
                     supervisor.remove_on_exit(self._home.socket)
                 await self._run_cluster(supervisor, before, data)
@@ -271,7 +271,7 @@ class Host:
 
     # ---- commands ----
 
-    async def _answer(self, do: str, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> Any:
+    async def _handle_command(self, do: str, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> Any:
         if do == "topology":
             return self._topology.to_json()
         if do == "stop":

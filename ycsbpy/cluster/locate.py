@@ -37,7 +37,7 @@ DEFAULT_PORT = 2379
 """The port where go-ycsb and TiKV's tools expect PD."""
 
 LISTENS_WITHIN_S = 0.2
-ANSWERS_WITHIN_S = 5.0
+RESPONSE_TIMEOUT_S = 5.0
 
 
 class _NotReadyError(ClusterError):
@@ -97,7 +97,7 @@ def running_playground() -> Located | None:
         return None
     tag, topology = running[0]
     try:
-        info = probe_pd(topology.endpoints, ANSWERS_WITHIN_S)
+        info = probe_pd(topology.endpoints, RESPONSE_TIMEOUT_S)
     except ClusterError as error:
         raise ClusterError(f"the playground {tag} ({topology.backend}) is running, but {error}") from None
     located = _at(Kind.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})")
@@ -120,7 +120,7 @@ async def locate(
     clusters do not use TLS). Errors from ``playground`` propagate.
     """
     if pd:
-        info = await asyncio.to_thread(probe_pd, pd, ANSWERS_WITHIN_S, tls)
+        info = await asyncio.to_thread(probe_pd, pd, RESPONSE_TIMEOUT_S, tls)
         return _at(Kind.GIVEN, pd, info, f"PD at {','.join(pd)}")
     if tls is not None:
         raise UsageError("TLS needs the address of a cluster: add --pd HOST:PORT")
@@ -131,7 +131,7 @@ async def locate(
     why = f"no --pd given and nothing at {default}"
     if await asyncio.to_thread(_is_listening, default, LISTENS_WITHIN_S):
         try:
-            info = await asyncio.to_thread(probe_pd, [default], ANSWERS_WITHIN_S)
+            info = await asyncio.to_thread(probe_pd, [default], RESPONSE_TIMEOUT_S)
         except _NotReadyError:
             raise
         except ClusterError:
@@ -192,8 +192,8 @@ def _version(endpoint: str, tls: TlsFiles | None) -> str:
     """Fetch PD's version from its HTTP API. Return an empty string on failure."""
     from ycsbpy.observe.pd_http import PdHttp, answer_or
 
-    answer = answer_or(lambda: PdHttp([endpoint], 1.0, tls).get("/version"), None)
-    return str(answer.get("version", "")) if isinstance(answer, dict) else ""
+    response = answer_or(lambda: PdHttp([endpoint], 1.0, tls).get("/version"), None)
+    return str(response.get("version", "")) if isinstance(response, dict) else ""
 
 
 def _is_listening(endpoint: str, timeout_s: float) -> bool:

@@ -80,6 +80,6 @@ async def status_site(
     except OSError as error:
         raise ClusterError(f"the dashboard cannot listen on {host}:{port}: {error.strerror}") from None
     with dashboard(topology().endpoints, topology().tag, benchmarks) as pages:
-        pages["/topology"] = lambda _: webserver.json_answer(topology().to_json())
+        pages["/topology"] = lambda _: webserver.json_response(topology().to_json())
         async with webserver.serving(listener, webserver.pages(pages), host):
             yield f"http://{host}:{port}/dashboard"

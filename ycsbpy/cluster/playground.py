@@ -116,8 +116,8 @@ class Playground:
 
     def scale_out(self, kv: int = 1) -> list[Instance]:
         """Add ``kv`` stores and return them when they are Up. PD then moves Regions to them."""
-        answer = self._call("scale-out", kv=kv)
-        return [Instance.from_json(value) for value in answer]
+        response = self._call("scale-out", kv=kv)
+        return [Instance.from_json(value) for value in response]
 
     def scale_in(self, *, pid: int = 0, store: int = 0, wait_s: float = 0.0) -> str:
         """Remove the store with this process id or store id. PD first moves its Regions to other stores.
@@ -162,10 +162,10 @@ class Playground:
     def _call(self, do: str, **arguments: Any) -> Any:
         if self._home is None:
             raise ClusterError("this playground is not running")
-        answer = control.call(self._home, do, arguments, notify=self._notify)
+        response = control.call(self._home, do, arguments, notify=self._notify)
         if do != "display":
             self._refresh()
-        return answer
+        return response
 
     def _refresh(self) -> None:
         if self._home is not None:

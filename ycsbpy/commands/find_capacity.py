@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.statistics.capacity_search import Answer, Step
+    from ycsbpy.statistics.capacity_search import SearchResult, Step
     from ycsbpy.workload.base import Workload
 
 __all__ = ["RateSearch", "capacity_job", "capacity_search", "search_job", "validate_slos"]
@@ -430,11 +430,11 @@ class RateSearch:
         if not self._done:
             self.problems = (_no_result(limit, summary),)
             return summary
-        answer = search.answer()
-        nearest, whole_step = min(reversed(self._done), key=lambda done: abs(done[0].rate - answer.rate))
-        self.capacity = self._result(answer, limit, client_rate, steps.clients, nearest)
-        self.problems = tuple(_problems(self.capacity, answer, self._seconds / 60, summary))
-        limiting = summary if limit is Limit.CLIENT else self._lowest_missed(answer.rate)
+        estimate = search.result()
+        nearest, whole_step = min(reversed(self._done), key=lambda done: abs(done[0].rate - estimate.rate))
+        self.capacity = self._result(estimate, limit, client_rate, steps.clients, nearest)
+        self.problems = tuple(_problems(self.capacity, estimate, self._seconds / 60, summary))
+        limiting = summary if limit is Limit.CLIENT else self._lowest_missed(estimate.rate)
         result = self._summary_of(nearest, whole_step, plan)
         return result if limiting is None else replace(result, diagnosis=self._diagnosis(limiting))
 
@@ -461,23 +461,25 @@ class RateSearch:
         result = "met" if self._is_met(step) else "missed" + f": {reason}" * bool(reason)
         return f"{step.rate:>11,.0f} ops/s   {shown.figure} {duration(step.latency(shown)):>6}   {result}"
 
-    def _result(self, answer: Answer, limit: Limit, client_rate: float, clients: int, nearest: _Counted) -> Capacity:
-        if answer.ending is Ending.TOO_LOW:
+    def _result(
+        self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _Counted
+    ) -> Capacity:
+        if estimate.ending is Ending.TOO_LOW:
             limit = Limit.TOO_STRICT
-        elif answer.ending is Ending.MAX_RATE_REACHED:
+        elif estimate.ending is Ending.MAX_RATE_REACHED:
             limit = Limit.MAX_RATE
-        slo = self._slos[answer.slo_index]
+        slo = self._slos[estimate.slo_index]
         return Capacity(
-            rate=answer.rate,
-            low=answer.low,
-            high=None if math.isinf(answer.high) else answer.high,
+            rate=estimate.rate,
+            low=estimate.low,
+            high=None if math.isinf(estimate.high) else estimate.high,
             limit=limit,
             objectives=tuple(map(str, self._slos)),
             objective=str(slo),
-            kind=_shown(self._slos, answer.slo_index).kind,
-            points=self._points(answer.slo_index, nearest),
-            held=answer.ending in (Ending.HELD, Ending.MAX_RATE_REACHED),
-            stalls=answer.stalls,
+            kind=_shown(self._slos, estimate.slo_index).kind,
+            points=self._points(estimate.slo_index, nearest),
+            held=estimate.ending in (Ending.HELD, Ending.MAX_RATE_REACHED),
+            stalls=estimate.stalls,
             clients=clients,
             client_rate=client_rate,
         )
@@ -572,7 +574,7 @@ def _client_limit(step: Summary) -> Problem:
     return make_problem(Kind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 
 
-def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary) -> Iterator[Problem]:
+def _problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary) -> Iterator[Problem]:
     """Yield the warnings and errors that qualify a search's result. ``last`` is the summary of the last step."""
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is Limit.INTERRUPT:
@@ -592,14 +594,14 @@ def _problems(capacity: Capacity, answer: Answer, minutes: float, last: Summary)
     elif capacity.limit is Limit.CLIENT:
         yield _client_limit(last)
     elif capacity.limit is Limit.CLUSTER:
-        if answer.ending is Ending.NOT_HELD:
+        if estimate.ending is Ending.NOT_HELD:
             text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(Kind.NOT_HELD, f"{text}; {longer} gives more time")
-        if answer.stalls:
-            stalls = counted(answer.stalls, "second")
+        if estimate.stalls:
+            stalls = counted(estimate.stalls, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
             yield make_problem(Kind.RARE_STALLS, f"{text}; {longer} averages over more of them")
-        elif answer.ending is not Ending.NOT_HELD and answer.high / answer.low > _WIDE:
+        elif estimate.ending is not Ending.NOT_HELD and estimate.high / estimate.low > _WIDE:
             yield make_problem(
                 Kind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"
             )

@@ -411,9 +411,9 @@ def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float)
         if window.seconds >= PART_OF_A_SECOND
         for glance in [window.glance(service=True)]
     ]
-    answered = [second for second in seconds if second["p99_us"] is not None]
-    before = [second["p99_us"] for second in answered if second["at_s"] <= joined_s]
-    after = [second["p99_us"] for second in answered if second["at_s"] > joined_s]
+    with_latency = [second for second in seconds if second["p99_us"] is not None]
+    before = [second["p99_us"] for second in with_latency if second["at_s"] <= joined_s]
+    after = [second["p99_us"] for second in with_latency if second["at_s"] > joined_s]
     series = phase.series.get(TOTAL)
     latency = LatencyStats.of(series.service).percentiles_ns if series is not None else {}
     return {

@@ -101,7 +101,7 @@ def _breakdown(
     left = service - sum(waits.values())
     requests = []
     for kind, from_metrics in stages.items():
-        parts = _scaled(_from_answers(kind, sums, from_metrics) or from_metrics, sums.get(f"{kind}.count", 0))
+        parts = _scaled(_stages_from_responses(kind, sums, from_metrics) or from_metrics, sums.get(f"{kind}.count", 0))
         seen = sums.get(f"{kind}.ns")
         if sum(parts.values()) > _TOLERANCE * (seen or left):
             parts = {}
@@ -111,10 +111,10 @@ def _breakdown(
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
-def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> Parts:
+def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> Parts:
     """Return the mean time per store stage from the time details in TiKV's responses. Empty without such details."""
-    answers = sums.get(f"{kind}.detailed")
-    if not answers:
+    responses = sums.get(f"{kind}.detailed")
+    if not responses:
         return {}
     parts = {stage: sums.get(f"{kind}.{stage}_ns", 0) for stage in IN_STORES}
     commit = sums.get(f"{kind}.commit_ns", 0)
@@ -125,7 +125,7 @@ def _from_answers(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> 
     parts["scheduler"] -= commit + sum(parts[stage] for stage in ("throttle", "raft_queue", "apply_queue", "apply"))
     # The detailed responses are a sample, whose mean a single slow response can push above the true mean.
     sampled_ns = sums.get(f"{kind}.detailed_ns", 0)
-    weight = max(answers, sums[f"{kind}.count"] * sampled_ns / (sums.get(f"{kind}.ns") or 1))
+    weight = max(responses, sums[f"{kind}.count"] * sampled_ns / (sums.get(f"{kind}.ns") or 1))
     parts = _scaled(_filled(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / weight)
     # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
     untold = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}

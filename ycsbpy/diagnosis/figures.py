@@ -116,7 +116,7 @@ class PhaseMetrics:
         return self.service_ns * self.operations
 
     @property
-    def has_answers(self) -> bool:
+    def has_responses(self) -> bool:
         return self.summary.accounting.ok + self.summary.accounting.not_found > 0
 
     @property

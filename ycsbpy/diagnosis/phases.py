@@ -37,7 +37,7 @@ __all__ = ["Scraped", "StoreWatcher", "run_diagnosed"]
 
 _START_S = 0.5
 """The delay before the scraper process starts. After a shorter phase, the stores are scraped once, in this process."""
-_ANSWER_S = 5.0
+_SCRAPER_TIMEOUT_S = 5.0
 
 
 async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseOrder) -> Summary:
@@ -67,7 +67,7 @@ class StoreWatcher(NullObserver):
         self._keys = KeySamples()
         self._begun, self._ended = threading.Event(), threading.Event()
         self._origin_s: float | None = None
-        self._answer = b""
+        self._scraper_output = b""
         self._thread = threading.Thread(target=self._scrape, name="scraper", daemon=True)
         self._thread.start()
 
@@ -88,7 +88,11 @@ class StoreWatcher(NullObserver):
         self.close()
         self._thread.join()
         try:
-            data = json.loads(self._answer) if self._answer else scraper.Scraper(self._pd, self._tls).end(origin_s)
+            data = (
+                json.loads(self._scraper_output)
+                if self._scraper_output
+                else scraper.Scraper(self._pd, self._tls).end(origin_s)
+            )
             stores = _without_secrets(stores_from_json(data))
             return Scraped(stores, setup_of_stores(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
@@ -121,7 +125,7 @@ class StoreWatcher(NullObserver):
                     process.stdin.write(b"\n")
                 self._ended.wait()
                 if self._origin_s is not None:
-                    self._answer = process.communicate(f"{self._origin_s}\n".encode(), _ANSWER_S)[0]
+                    self._scraper_output = process.communicate(f"{self._origin_s}\n".encode(), _SCRAPER_TIMEOUT_S)[0]
             finally:
                 process.kill()
 

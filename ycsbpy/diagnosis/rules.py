@@ -64,7 +64,7 @@ _SAME_TIME = {
 
 def store_causes(run: PhaseMetrics) -> list[Blame]:
     """Apply all TiKV diagnosis rules, and return the most important causes."""
-    if not run.has_answers:  # nothing can be tuned
+    if not run.has_responses:  # nothing can be tuned
         return []
     dearest = max(run.breakdowns, key=lambda each: (each.operation in run.focus, each.count * each.service_ns))
     blames = [rule(run, run.notable_calls) for rule in (large_results, round_trips)]

@@ -164,16 +164,16 @@ class _Source:
         self.asked_s, self.size = self.asked_s or time.monotonic(), 0
         with closing(connection):
             connection.request("GET", path)
-            with connection.getresponse() as answer:
+            with connection.getresponse() as response:
                 self.asked_s = None
-                if answer.status != HTTPStatus.OK:
-                    raise ValueError(f"status {answer.status}")
-                while chunk := answer.read(1 << 16):
+                if response.status != HTTPStatus.OK:
+                    raise ValueError(f"status {response.status}")
+                while chunk := response.read(1 << 16):
                     self.size += len(chunk)
                     if self.size > _MAX_RESPONSE_BYTES:
                         raise ValueError("the response is too long")
                     yield chunk
-                if answer.length:
+                if response.length:
                     raise ValueError("the response is incomplete")
 
 

@@ -126,7 +126,7 @@ def server_causes(server: ServerMetrics) -> list[Blame]:
         if each.service_ns * each.count >= min(_NOTABLE_OPERATION, 1 / len(run.breakdowns)) * run.all_ns
     ]
     shares = [one for one in _shares(asked) if one.is_large]
-    if not run.has_answers:  # nothing can be tuned, but a lock may be the reason
+    if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
         return _explained([one for one in shares if one.parts == _LOCKS and one.operation.of("lock_waits")], server)[
             -1:
         ]

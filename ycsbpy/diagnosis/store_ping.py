@@ -21,7 +21,7 @@ __all__ = ["round_trip_s"]
 
 _GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
 """The HTTP/2 connection preface and an empty SETTINGS frame."""
-_PING, _ANSWER = (bytes([0, 0, 8, 6, flags, 0, 0, 0, 0]) + b"ycsbpy.." for flags in (0, 1))
+_PING, _PING_ACK = (bytes([0, 0, 8, 6, flags, 0, 0, 0, 0]) + b"ycsbpy.." for flags in (0, 1))
 _CONNECTIONS, _PINGS_OF_CONNECTION, _ENOUGH_S = 2, 3, 0.3
 
 
@@ -49,7 +49,7 @@ def _ping_times_s(address: str, tls: TlsFiles | None) -> Iterator[float]:
         for _ in range(_PINGS_OF_CONNECTION):
             asked_s, received = monotonic(), b""
             connection.sendall(_PING)
-            while _ANSWER not in received:
+            while _PING_ACK not in received:
                 if not (more := connection.recv(4096)) or monotonic() - asked_s > 1:
                     raise ConnectionError
                 received += more

@@ -37,7 +37,7 @@ __all__ = [
 ]
 
 Pair = tuple[bytes, bytes]
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 WRITE_CONFLICT = "write_conflict"
 """The error name for a transaction whose record was changed by another transaction after it began."""
@@ -191,18 +191,18 @@ class AutoCommit(Access):
         """Begin the transaction for a single ``get``."""
         return self.begin()
 
-    async def _alone(self, begin: Callable[[], Transaction], call: Callable[[Calls], Awaitable[Answer]]) -> Answer:
+    async def _alone(self, begin: Callable[[], Transaction], call: Callable[[Calls], Awaitable[ResultT]]) -> ResultT:
         deadline = time.monotonic() + self._seconds
         while True:
             transaction = begin()
             try:
-                answer = await call(transaction)
+                result = await call(transaction)
                 await transaction.commit()
             except AccessError as error:
                 if not error.is_conflict or time.monotonic() >= deadline:
                     raise
             else:
-                return answer
+                return result
             finally:
                 await transaction.rollback()
 

@@ -139,6 +139,6 @@ class EngineAdapter(ABC):
         """Route the driver's calls through a connected engine from ``call_engine``."""
         raise NotImplementedError
 
-    def answers_waited_ns(self) -> int:
+    def response_wait_ns(self) -> int:
         """Return the total time that the engine's responses have waited for the Python thread."""
         return 0

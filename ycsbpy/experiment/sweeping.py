@@ -23,7 +23,7 @@ from ycsbpy.fleet.workers import check_scheduler, on_workers
 from ycsbpy.jobs.database import database_of
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Cause, Kind, make_problem
-from ycsbpy.report.capacity_curve import answer
+from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_somewhere
 from ycsbpy.report.sweep_result import SweepResult
@@ -206,4 +206,4 @@ def _command(plan: Plan) -> list[str]:
 def _outcome(document: Document) -> str:
     if document.exit_code:
         return f"✗ {document.headlines[0]}"
-    return answer(document.capacity)[0] if document.capacity else document.phases[-1].glance().text()
+    return describe_capacity(document.capacity)[0] if document.capacity else document.phases[-1].glance().text()

@@ -187,7 +187,7 @@ class WorkerPool:
                 return ClusterError(f"{worker.link.name}: could not begin: {worker.lost}")
         return None
 
-    def _answer(self) -> None:
+    def _release_barrier(self) -> None:
         """Release the barrier if every busy worker has reached it."""
         busy = [worker for worker in self._workers if worker.is_busy]
         if self._live is None or not busy or not all(worker.question for worker in busy) or self._failure():
@@ -284,7 +284,7 @@ class WorkerPool:
         self._changed()
 
     def _changed(self) -> None:
-        self._answer()
+        self._release_barrier()
         self._release_held_back()
         self._news.set()
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError, DriverError
-from ycsbpy.fleet.member import ANSWER_S, HEARTBEAT_TIMEOUT_S, Link
+from ycsbpy.fleet.member import HEARTBEAT_TIMEOUT_S, STARTUP_TIMEOUT_S, Link
 from ycsbpy.fleet.worker import Worker
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close
 from ycsbpy.version import __version__
@@ -90,10 +90,12 @@ async def _checked_host(client: Any, address: str) -> str:
 async def _ask(client: Any, address: str, question: Callable[[], Any]) -> Any:
     """Call a function on a Dask worker and return its result. Raises ``ClusterError`` on failure or timeout."""
     try:
-        async with asyncio.timeout(ANSWER_S):
+        async with asyncio.timeout(STARTUP_TIMEOUT_S):
             return (await client.run(question, workers=[address]))[address]
     except TimeoutError as error:
-        raise ClusterError(f"worker {address}: no response within {ANSWER_S} s; restart or remove it") from error
+        raise ClusterError(
+            f"worker {address}: no response within {STARTUP_TIMEOUT_S} s; restart or remove it"
+        ) from error
     except Exception as error:  # the worker's own exception, or Dask's error for a lost worker
         advice = f"; it needs ycsbpy {__version__}" if isinstance(error, ImportError) else ""
         raise ClusterError(f"worker {address}: cannot be used: {type(error).__name__}: {error}{advice}") from error

@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ANSWER_S", "HEARTBEAT_TIMEOUT_S", "Link", "WorkerMetrics", "WorkerState"]
+__all__ = ["HEARTBEAT_TIMEOUT_S", "STARTUP_TIMEOUT_S", "Link", "WorkerMetrics", "WorkerState"]
 
-ANSWER_S = 60
+STARTUP_TIMEOUT_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
 HEARTBEAT_TIMEOUT_S = 15.0
 """A worker that sends no message for this long is considered lost."""
@@ -120,7 +120,7 @@ class WorkerState:
         if is_forced:
             return HEARTBEAT_TIMEOUT_S
         if not has_started:
-            return ANSWER_S
+            return STARTUP_TIMEOUT_S
         return _FINAL_CHECKS_TIMEOUT_S if self.metrics.are_complete else HEARTBEAT_TIMEOUT_S
 
     def problem_of_loss(self, details: str = "") -> Problem:

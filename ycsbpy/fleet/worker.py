@@ -76,7 +76,7 @@ class Worker:
             case messages.Stop(reason, is_forced, is_for_step):
                 _request(self._stop_of_step if is_for_step else self.stop, reason, is_forced=is_forced)
             case _:
-                self._start.answer(message)
+                self._start.handle_response(message)
 
     def abandon(self) -> None:
         """Stop the job as soon as possible, because the parent process is gone."""
@@ -204,22 +204,22 @@ class _StartByParent(CommonStart):
         self.first_ns: int | None = None
         """The common start time of the first measured phase, which is the origin of the parent's timeline."""
         self._tell = tell
-        self._answer: asyncio.Future[Any] | None = None
+        self._response: asyncio.Future[Any] | None = None
 
-    def answer(self, message: messages.Proceed | messages.StartAt) -> None:
+    def handle_response(self, message: messages.Proceed | messages.StartAt) -> None:
         """Deliver the parent's response to the pending request, unless a stop has cancelled that request."""
-        if self._answer is not None and not self._answer.done():
-            self._answer.set_result(message)
+        if self._response is not None and not self._response.done():
+            self._response.set_result(message)
 
     async def _ask(self, question: messages.Waiting | messages.Ready) -> Any:
-        self._answer = asyncio.get_running_loop().create_future()
+        self._response = asyncio.get_running_loop().create_future()
         self._tell(question)
-        return await self._answer
+        return await self._response
 
     async def meet(self, value: object) -> tuple[Any, ...]:
         """Wait until all workers reach this barrier, and return every worker's ``value``."""
-        answer: messages.Proceed = await self._ask(messages.Waiting(value))
-        return answer.values
+        response: messages.Proceed = await self._ask(messages.Waiting(value))
+        return response.values
 
     async def agree(self, is_ok: bool) -> bool:
         return all(await self.meet(is_ok))
@@ -233,8 +233,8 @@ class _StartByParent(CommonStart):
         return None if first is None else messages.unpack(first)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
-        answer: messages.StartAt = await self._ask(messages.Ready(plan.phase))
-        self.start_ns = answer.start_ns
+        response: messages.StartAt = await self._ask(messages.Ready(plan.phase))
+        self.start_ns = response.start_ns
         await clock.sleep_until_ns(self.start_ns)
         return self.start_ns
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["JobLoop", "run_and_close", "run_blocking", "stopped_by_signals"]
 
-Answer = TypeVar("Answer")
+T = TypeVar("T")
 
 _CLEAN_UP_S = 2.0
 _SIGNAL_LOOK_S = 1.0
@@ -74,7 +74,7 @@ class JobLoop(uvloop.Loop):
         super().close()
 
 
-def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> Answer:
+def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
     """Run ``work``, then close the loop. Unlike ``asyncio.run``, do not wait forever for stuck tasks and threads."""
     try:
         return loop.run_until_complete(work)
@@ -87,7 +87,7 @@ def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[Answer]) -> A
         loop.close()
 
 
-def run_blocking(work: Coroutine[Any, Any, Answer], interrupt: Callable[[], object] | None = None) -> Answer:
+def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] | None = None) -> T:
     """Run a coroutine on a helper thread and return its result. This also works inside a running event loop.
 
     Ctrl-C calls ``interrupt`` on the coroutine's loop. Without ``interrupt``, it cancels the coroutine and is

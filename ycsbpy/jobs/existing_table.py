@@ -35,7 +35,7 @@ __all__ = [
     "uses_metadata",
 ]
 
-Answer = TypeVar("Answer")
+T = TypeVar("T")
 Other = TypeVar("Other")
 
 
@@ -109,15 +109,15 @@ def ask(
     database: str,
     config: Config,
     driver: DriverBase | None,
-    question: Callable[[Driver | SyncDriver, Table], Awaitable[Answer]],
+    question: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
     otherwise: Other,
-) -> Answer | Other:
+) -> T | Other:
     """Open the table on a separate connection, and call ``question`` with it.
 
     Return the result, or ``otherwise`` if there is no cluster or the driver has no catalog.
     """
 
-    async def asked() -> Answer | Other:
+    async def asked() -> T | Other:
         async with AsyncExitStack() as stack:
             try:
                 connection = connected(database, config, lambda _: None, may_start=False, guarded=False, like=driver)

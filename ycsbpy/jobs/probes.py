@@ -14,7 +14,7 @@ from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.opening import opened
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_facts import Probe
-from ycsbpy.measure.window_index import has_answers
+from ycsbpy.measure.window_index import has_responses
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Prober"]
 
-_ANSWER_S = 3.0
+_PROBE_TIMEOUT_S = 3.0
 _PAUSE_NS = 5 * NS_PER_SECOND
 """The minimum time between two probes during one stall."""
 _MAX_PROBES = 20
@@ -48,7 +48,7 @@ class Prober(NullObserver):
         self._next_ns = 0
 
     def progress(self, progress: Progress) -> None:
-        if progress.window is None or progress.begun <= progress.ended or has_answers(progress.window):
+        if progress.window is None or progress.begun <= progress.ended or has_responses(progress.window):
             self._next_ns = 0
         elif progress.elapsed_ns >= self._next_ns and len(self._tasks) < _MAX_PROBES:
             self._next_ns = progress.elapsed_ns + _PAUSE_NS
@@ -60,7 +60,7 @@ class Prober(NullObserver):
         return tuple(self._probes)
 
     async def _probe(self) -> None:
-        asked_wall_ns, is_answered = time.time_ns(), False
+        asked_wall_ns, has_response = time.time_ns(), False
         servers, silent = self._watcher.servers, list[str]()
 
         async def all_answer() -> bool:
@@ -73,13 +73,13 @@ class Prober(NullObserver):
                 questions.append(asyncio.create_task(_can_open(self._new_driver)))
         try:
             with suppress(TimeoutError):
-                for question in asyncio.as_completed(questions, timeout=_ANSWER_S):
-                    if is_answered := await question:
+                for question in asyncio.as_completed(questions, timeout=_PROBE_TIMEOUT_S):
+                    if has_response := await question:
                         break
         finally:
-            if is_answered or self._new_driver is not None:
-                known_silent = () if is_answered else tuple(silent)
-                self._probes.append(Probe(asked_wall_ns, time.time_ns(), is_answered, max(servers, 1), known_silent))
+            if has_response or self._new_driver is not None:
+                known_silent = () if has_response else tuple(silent)
+                self._probes.append(Probe(asked_wall_ns, time.time_ns(), has_response, max(servers, 1), known_silent))
             await _cancel(questions)
 
 

@@ -30,7 +30,7 @@ __all__ = [
     "SloMetrics",
     "Timed",
     "Verdict",
-    "answered",
+    "count_responses",
     "for_operations",
     "parse_slos",
 ]
@@ -202,7 +202,7 @@ class Objective:
             return None if metrics.target_share is None else 100 * metrics.target_share
         if self.figure == "rate":
             found = metrics.series[TOTAL].service.total if TOTAL in metrics.series else 0
-            return metrics.throughput * (answered(metrics.series) / found if found else 1)
+            return metrics.throughput * (count_responses(metrics.series) / found if found else 1)
         if self.figure == "errors":
             failed, done = self._failed(metrics.series)
             return 100 * failed / done if done else None
@@ -313,7 +313,7 @@ def for_operations(slos: Sequence[Objective], names: Sequence[str] | None) -> tu
     return spelt
 
 
-def answered(series: Mapping[str, Timed]) -> int:
+def count_responses(series: Mapping[str, Timed]) -> int:
     """Count the operations that count towards a rate SLO: successful ones and those that found no record."""
     return sum(part.service.total for name, part in series.items() if name == TOTAL or name.endswith("-NOT_FOUND"))
 

@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
 
-__all__ = ["COMPLETE", "PD_ANSWERS", "Recovery", "recovery_of"]
+__all__ = ["COMPLETE", "PD_RECOVERED_TEXT", "Recovery", "recovery_of"]
 
 COMPLETE = "all replicas are complete"
 """The text of the cluster event that all replicas are restored."""
-PD_ANSWERS = "PD responds again"
+PD_RECOVERED_TEXT = "PD responds again"
 """The text of the cluster event that PD is reachable again."""
-_EARLIER_PD_ANSWERS = "PD answers again"
-"""The text of ``PD_ANSWERS`` in reports of 0.6.0 and earlier. ``merge`` can still read such reports."""
+_LEGACY_PD_RECOVERED_TEXT = "PD answers again"
+"""The text of ``PD_RECOVERED_TEXT`` in reports of 0.6.0 and earlier. ``merge`` can still read such reports."""
 BACK = 0.95
 """The throughput has recovered when it reaches this fraction of its value before the fault."""
 _BEFORE = 30
@@ -120,7 +120,7 @@ def recovery_of(
 def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: int) -> int:
     """Estimate when a fault began: when responses stopped. It is often noticed only later, at a timeout."""
     first = bisect_right(index.ends_ns, noticed_ns)
-    silent = index.has_answers.rfind(True, 0, first) + 1
+    silent = index.has_responses.rfind(True, 0, first) + 1
     for number in range(first, len(windows)) if silent < first else ():
         if waits_ns := [part.service.max_ns for part in windows[number].series.values()]:
             return min(noticed_ns, max(index.starts_ns[silent], index.starts_ns[number] - max(waits_ns)))
@@ -137,7 +137,7 @@ def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[in
         if kind == "replicas":
             changed_ns, state, is_known = at_ns, text, True
         elif kind == "pd":
-            is_known = text in (PD_ANSWERS, _EARLIER_PD_ANSWERS)
+            is_known = text in (PD_RECOVERED_TEXT, _LEGACY_PD_RECOVERED_TEXT)
     complete_ns = changed_ns - fault_ns if state == COMPLETE and changed_ns >= fault_ns else None
     return complete_ns, is_known and state != COMPLETE
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
-__all__ = ["has_outage", "no_answers", "total_stall_ns"]
+__all__ = ["has_outage", "stall_warning", "total_stall_ns"]
 
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
@@ -28,7 +28,7 @@ _PAUSED_NS = 1.5 * NS_PER_SECOND
 """A window longer than this means that the client process itself was paused."""
 _USUAL_TIMES = 10
 """A stall must last this many times as long as the fastest operation of its kind. Shorter gaps are normal latency."""
-_UNANSWERED = ("timeout", "no_connection")
+_NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _PATIENCE_NS = 0.9 * NS_PER_SECOND
 """A probe still pending at the end of a stall proves an unresponsive server only if it has waited this long."""
 
@@ -53,7 +53,7 @@ class _Stall(NamedTuple):
         return self.end_ns - self.start_ns
 
 
-def no_answers(summary: Summary) -> Problem | None:
+def stall_warning(summary: Summary) -> Problem | None:
     """Return a warning about the phase's stalls, with their times and the server's state; ``None`` without stalls."""
     found = _find_stalls(summary)
     if not found:
@@ -136,7 +136,8 @@ def has_outage(summary: Summary) -> bool:
     """Whether the phase had timeouts, connection errors or stalls. If so, CPU load or too few clients are not to
     blame."""
     return (
-        any(error.error in (*_UNANSWERED, "connection_lost") for error in summary.errors) or total_stall_ns(summary) > 0
+        any(error.error in (*_NO_RESPONSE_ERRORS, "connection_lost") for error in summary.errors)
+        or total_stall_ns(summary) > 0
     )
 
 
@@ -151,7 +152,7 @@ def _time(ns: int) -> str:
 
 
 def _find_stalls(summary: Summary) -> list[_Stall]:
-    min_wait_ns = 0.0 if any(error.error in _UNANSWERED for error in summary.errors) else _MIN_STALL_NS
+    min_wait_ns = 0.0 if any(error.error in _NO_RESPONSE_ERRORS for error in summary.errors) else _MIN_STALL_NS
     waiting = {name: part.service for name, part in summary.series.items() if name != TOTAL}
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= min_wait_ns}
     if not waiting:  # avoids scanning the many windows of a long run
@@ -184,8 +185,8 @@ def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = index_of(windows)
-    for number, has_answers in enumerate(index.has_answers):
-        is_stalled = not has_answers and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
+    for number, has_responses in enumerate(index.has_responses):
+        is_stalled = not has_responses and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
         if start_ns is None and not is_stalled:
             continue
         window = windows[number]

@@ -331,12 +331,12 @@ class Summary:
         if not self.due_rate or not self.elapsed_ns:
             return None
         due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._short_in_schedule
-        answered = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._short_in_schedule)
+        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._short_in_schedule)
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
-            due = min(due, max(answered, self.due_rate * self.seconds))
+            due = min(due, max(responses, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
         mean_ns = sum(counts.sum_ns for counts in last) / max(1, sum(counts.total for counts in last))
-        return answered / max(due, self.due_rate * (self.elapsed_ns - mean_ns) / NS_PER_SECOND)
+        return responses / max(due, self.due_rate * (self.elapsed_ns - mean_ns) / NS_PER_SECOND)
 
     @property
     def last_service_ns(self) -> int:

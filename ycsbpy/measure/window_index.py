@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = ["FAILURES", "WindowIndex", "has_answers", "index_of"]
+__all__ = ["FAILURES", "WindowIndex", "has_responses", "index_of"]
 
 FAILURES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY = -1
 
 
-def has_answers(window: Window) -> bool:
+def has_responses(window: Window) -> bool:
     """Whether any operation in a window completed without failing."""
     return any(part.count and not name.endswith(FAILURES) for name, part in window.series.items())
 
@@ -36,7 +36,7 @@ class WindowIndex:
 
     def __init__(self) -> None:
         self.starts_ns, self.ends_ns, self.successes = array("q"), array("q"), array("d")
-        self.has_answers, self.has_failures = bytearray(), bytearray()
+        self.has_responses, self.has_failures = bytearray(), bytearray()
         self.failed = self.unknown = 0
         self.stores: dict[int, StoreWindow] = {}
         self._p99_ns: dict[tuple[str, bool], array[int]] = {}
@@ -56,7 +56,7 @@ class WindowIndex:
         self.starts_ns.append(window.start_ns)
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
-        self.has_answers.append(has_answers(window))
+        self.has_responses.append(has_responses(window))
         self.has_failures.append(any(name.endswith(FAILURES) for name in window.series))
         self.stores = added((self.stores, window.stores))
 

@@ -15,7 +15,7 @@ from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.region_panel import region_panel
 from ycsbpy.observe.timeline import Sampling, Timeline
 from ycsbpy.report.page.template import page, script, style
-from ycsbpy.webserver import Answer, json_answer
+from ycsbpy.webserver import Response, json_response
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -41,13 +41,13 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: Benchmarks) -> It
     sampling.start()
     try:
         yield {
-            "/": lambda _: Answer("302: Found", status=302, headers={"Location": "/dashboard"}),
-            "/dashboard": lambda _: _answer(_page(name, picture()), "text/html"),
-            "/dashboard/picture": lambda _: _answer(picture(), "text/html"),
-            "/dashboard/timeline.json": lambda _: json_answer(timeline.to_json()),
-            "/dashboard/page.css": lambda _: _answer(style(), "text/css"),
-            "/dashboard/style.css": lambda _: _answer(style(), "text/css"),  # the path in earlier releases
-            "/dashboard/page.js": lambda _: _answer(script(), "text/javascript"),
+            "/": lambda _: Response("302: Found", status=302, headers={"Location": "/dashboard"}),
+            "/dashboard": lambda _: _make_response(_page(name, picture()), "text/html"),
+            "/dashboard/picture": lambda _: _make_response(picture(), "text/html"),
+            "/dashboard/timeline.json": lambda _: json_response(timeline.to_json()),
+            "/dashboard/page.css": lambda _: _make_response(style(), "text/css"),
+            "/dashboard/style.css": lambda _: _make_response(style(), "text/css"),  # the path in earlier releases
+            "/dashboard/page.js": lambda _: _make_response(script(), "text/javascript"),
         }
     finally:
         sampling.end(wait=False)  # do not wait for a request to a PD that has already stopped
@@ -64,6 +64,6 @@ def _page(name: str, picture: str) -> str:
     return page(f"Playground {name}: benchmarks, Regions and leaders", body, head=head)
 
 
-def _answer(text: str, kind: str) -> Answer:
+def _make_response(text: str, kind: str) -> Response:
     headers = {"Content-Security-Policy": POLICY, "Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
-    return Answer(text, f"{kind}; charset=utf-8", headers=headers)
+    return Response(text, f"{kind}; charset=utf-8", headers=headers)

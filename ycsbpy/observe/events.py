@@ -20,7 +20,7 @@ from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.mistakes import filter_script_errors
 from ycsbpy.measure.progress import Observers
-from ycsbpy.measure.recovery import COMPLETE, PD_ANSWERS, recovery_of
+from ycsbpy.measure.recovery import COMPLETE, PD_RECOVERED_TEXT, recovery_of
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted
 
@@ -175,7 +175,7 @@ class Changes:
         before, self._pd_problem = self._pd_problem, problem
         if bool(before) == bool(problem):
             return []
-        return [ClusterEvent(now_ns, "pd", problem or PD_ANSWERS)]
+        return [ClusterEvent(now_ns, "pd", problem or PD_RECOVERED_TEXT)]
 
     def of_stores(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the stores that have joined, left or changed state since the last poll."""

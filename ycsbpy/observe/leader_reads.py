@@ -75,7 +75,7 @@ def read_regions(
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         look_again = partial(look, group[0].start, group[-1].end)
         seconds += reader.read_with_retries(replace(snapshot, regions=group), look_again, within_s, retry_s)
-        read += len(reader.answered)
+        read += len(reader.read_region_ids)
         without_key += reader.without_key
         refused |= reader.refused
     return LeaderReads(read, without_key, seconds, reader.store_errors, refused)
@@ -87,7 +87,7 @@ class _Reader:
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls
         self._api = kvrpcpb.V1
-        self.answered: set[int] = set()
+        self.read_region_ids: set[int] = set()
         self.without_key = 0
         self.store_errors: dict[int, str] = {}
         self.refused: dict[int, str] = {}
@@ -96,7 +96,7 @@ class _Reader:
         self, snapshot: Snapshot, look: Callable[[], Snapshot], within_s: float, retry_s: float
     ) -> float:
         """Read a group of Regions, retrying rejected reads. Return the elapsed seconds, excluding PD requests."""
-        self.answered, seconds, deadline = set(), 0.0, math.inf
+        self.read_region_ids, seconds, deadline = set(), 0.0, math.inf
         while True:
             began = time.monotonic()
             self.read(snapshot, within_s - seconds)
@@ -137,7 +137,7 @@ class _Reader:
         self.refused, self.without_key = {}, 0
         for region in snapshot.regions:
             key = self._key_in(region)
-            if region.id in self.answered:
+            if region.id in self.read_region_ids:
                 continue
             if key is None:
                 self.without_key += 1
@@ -148,7 +148,7 @@ class _Reader:
         return wanted
 
     def _take(self, outcomes: Mapping[int, str]) -> None:
-        self.answered |= {region for region, problem in outcomes.items() if not problem}
+        self.read_region_ids |= {region for region, problem in outcomes.items() if not problem}
         self.refused |= {region: problem for region, problem in outcomes.items() if problem}
         if any(API_MISMATCH.search(problem) for problem in self.refused.values()):
             self._api = kvrpcpb.V2
@@ -188,8 +188,8 @@ class _StoreReads:
             response_deserializer=tikvpb.BatchCommandsResponse.FromString,
         )
         try:
-            for answer in method(self._messages(), timeout=seconds):
-                for region_id, response in zip(answer.request_ids, answer.responses, strict=True):
+            for batch in method(self._messages(), timeout=seconds):
+                for region_id, response in zip(batch.request_ids, batch.responses, strict=True):
                     self.outcomes[region_id] = _problem(getattr(response, response.WhichOneof("cmd")))
                 if len(self.outcomes) == len(self._wanted):
                     return
@@ -233,11 +233,11 @@ class _StoreReads:
         return tikvpb.BatchCommandsRequest.Request(get={"context": context, "key": key, "version": 1})
 
 
-def _problem(answer: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
+def _problem(response: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
     """Return the error message of a read response, or an empty string on success."""
-    if answer.HasField("region_error"):
+    if response.HasField("region_error"):
         kinds = [
-            field.name.replace("_", " ") for field, _ in answer.region_error.ListFields() if field.name != "message"
+            field.name.replace("_", " ") for field, _ in response.region_error.ListFields() if field.name != "message"
         ]
-        return " ".join(kinds) or answer.region_error.message
-    return " ".join(str(answer.error).split())
+        return " ".join(kinds) or response.region_error.message
+    return " ".join(str(response.error).split())

@@ -29,7 +29,7 @@ __all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
 TIMEOUT_S = 5.0
 SERVER_ERROR = 500
 """The lowest HTTP status at which a GET is retried on another PD member. The first may be cut off from the leader."""
-Answer = TypeVar("Answer")
+T = TypeVar("T")
 Other = TypeVar("Other")
 
 
@@ -49,7 +49,7 @@ class StoreView:
     started_at: int = 0
 
 
-def answer_or(ask: Callable[[], Answer], otherwise: Other) -> Answer | Other:
+def answer_or(ask: Callable[[], T], otherwise: Other) -> T | Other:
     """Return the result of a PD request, or ``otherwise`` if it fails, as it does before the first store has joined."""
     try:
         return ask()
@@ -82,9 +82,9 @@ class PdHttp:
         """Read the keys and values with this prefix from PD's etcd, where other cluster components register."""
         bounds = {"key": prefix, "range_end": prefix[:-1] + chr(ord(prefix[-1]) + 1)}
         body = {name: b64encode(key.encode()).decode() for name, key in bounds.items()}
-        answer = self._ask("POST", "/kv/range", body, root="/v3")
+        response = self._ask("POST", "/kv/range", body, root="/v3")
         try:
-            pairs = [(each["key"], each.get("value", "")) for each in answer.get("kvs", ())]
+            pairs = [(each["key"], each.get("value", "")) for each in response.get("kvs", ())]
             return {b64decode(key).decode(): b64decode(value).decode() for key, value in pairs}
         except (AttributeError, KeyError, TypeError, ValueError):
             raise ClusterError("PD sent an unexpected response: /v3/kv/range") from None
@@ -98,8 +98,8 @@ class PdHttp:
 
     def stores(self) -> list[StoreView]:
         """Fetch all stores except Tombstone ones."""
-        answer = self._ask("GET", "/stores")
-        return [_view(store) for store in answer.get("stores") or []]
+        response = self._ask("GET", "/stores")
+        return [_view(store) for store in response.get("stores") or []]
 
     def store(self, store_id: int) -> StoreView:
         """Fetch a store in any state, including Tombstone. Raises ``ClusterError`` for an unknown store."""
@@ -111,8 +111,8 @@ class PdHttp:
 
     def leaderless(self) -> int:
         """Count the Regions without a leader. Return 1 if the cluster has no Region yet."""
-        answer = self._ask("GET", "/regions")
-        regions = answer.get("regions") or []
+        response = self._ask("GET", "/regions")
+        regions = response.get("regions") or []
         return sum(not (region.get("leader") or {}).get("store_id") for region in regions) if regions else 1
 
     def get(self, path: str) -> Any:
@@ -131,9 +131,9 @@ class PdHttp:
             data = None if body is None else json.dumps(body).encode()
             request = urllib.request.Request(url, data, method=method)  # noqa: S310  http or https
             try:
-                with self._opener.open(request, timeout=self._timeout_s) as answer:
-                    value = _value(answer.read())
-                    self.date = _date(answer.headers["Date"])
+                with self._opener.open(request, timeout=self._timeout_s) as response:
+                    value = _value(response.read())
+                    self.date = _date(response.headers["Date"])
                 self._endpoints = [endpoint, *(other for other in self._endpoints if other != endpoint)]
                 return value
             except urllib.error.HTTPError as error:
@@ -142,10 +142,10 @@ class PdHttp:
                         text = _value(error.read())
                 except (OSError, HTTPException):  # the connection was lost during the response
                     text = ""
-                answered = ClusterError(f"PD at {endpoint}: {_line(text) or f'status {error.code}'}")
+                http_error = ClusterError(f"PD at {endpoint}: {_line(text) or f'status {error.code}'}")
                 if method != "GET" or error.code < SERVER_ERROR:
-                    raise answered from None
-                refusal = refusal or answered
+                    raise http_error from None
+                refusal = refusal or http_error
             except HTTPException:
                 problem = f"{endpoint}: its response is not HTTP/1"
             except (OSError, ValueError) as error:

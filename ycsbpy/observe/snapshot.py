@@ -155,7 +155,7 @@ class Snapshot:
 
 
 @contextmanager
-def _reading_answers() -> Iterator[None]:
+def _wrap_parse_errors() -> Iterator[None]:
     """Convert errors from parsing a malformed PD response into ``ClusterError``."""
     try:
         yield
@@ -163,7 +163,7 @@ def _reading_answers() -> Iterator[None]:
         raise ClusterError(f"PD sent an unexpected response: {type(error).__name__} {error}") from None
 
 
-@_reading_answers()
+@_wrap_parse_errors()
 def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: None) -> Snapshot:
     """Fetch a snapshot of the cluster from PD. ``notify`` receives progress messages on a large cluster.
 
@@ -186,7 +186,7 @@ def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: N
     return with_current_stores(pd, snapshot)
 
 
-@_reading_answers()
+@_wrap_parse_errors()
 def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
     """Fetch a partial snapshot: the stores, the operators, and the Regions of one key range."""
     return with_current_stores(pd, Snapshot({}, _scan_regions(pd, start, end, lambda _line: None)))
@@ -212,14 +212,14 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
     return regions if len(regions) > MAX_UNPACKED else tuple(regions)
 
 
-@_reading_answers()
+@_wrap_parse_errors()
 def with_current_stores(pd: PdHttp, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with refreshed stores and operators. The cost does not depend on the number of Regions."""
     stores = {store.id: store for store in stores_of(pd.get("/stores"), pd.date)}
     return replace(snapshot, stores=stores, operators=tuple(map(str, pd.get("/operators") or [])))
 
 
-@_reading_answers()
+@_wrap_parse_errors()
 def wanted_voters(pd: PdHttp) -> int:
     """Fetch the number of voters that each Region should have, or 0 if it differs between Regions.
 
@@ -229,7 +229,7 @@ def wanted_voters(pd: PdHttp) -> int:
     return common_voters(read_rules(pd))
 
 
-@_reading_answers()
+@_wrap_parse_errors()
 def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts, ...]:
     """Parse PD's ``/stores`` response into stores sorted by id.
 
@@ -238,7 +238,7 @@ def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts
     return tuple(sorted((_store(store, asked_at) for store in answer.get("stores") or []), key=lambda store: store.id))
 
 
-@_reading_answers()
+@_wrap_parse_errors()
 def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
     """Parse PD's ``/regions`` response. Raises ``ClusterError`` if it is malformed."""
     return tuple(_region(_region_row(shape)) for shape in answer.get("regions") or [])

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["answer", "capacity_lines", "higher_rate", "rounded_rate", "search_lines"]
+__all__ = ["capacity_lines", "describe_capacity", "higher_rate", "rounded_rate", "search_lines"]
 
 _BAR = 24
 
@@ -38,7 +38,7 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
     pairs = [("Writes", write_text(setup_of(phase))) for phase in phases if has_writes(phase)]
     pairs += [pair for phase in phases for pair in why_lines(phase)]
     why = pair_lines([(title, text) for title, text in pairs if text])
-    sentences = [line for text in (*answer(capacity), *higher_rate(capacity)) for line in wrapped(text)]
+    sentences = [line for text in (*describe_capacity(capacity), *higher_rate(capacity)) for line in wrapped(text)]
     lines = [*sentences, "", *_curve(capacity)]
     return [*lines, "", *why] if why else lines
 
@@ -51,7 +51,7 @@ def rounded_rate(rate: float) -> str:
     return f"{round(rate, digits):,.{max(0, digits)}f}"
 
 
-def answer(capacity: Capacity) -> list[str]:
+def describe_capacity(capacity: Capacity) -> list[str]:
     """Return sentences that state the capacity, its SLOs and its uncertainty."""
     objectives = " and ".join(capacity.objectives)
     if not capacity.rate:

@@ -38,9 +38,9 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
     if overall := overall_text(summary, show):
         lines.insert(0, ("Overall", overall))
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _FEW_MISSES * reads.ok:
-        answered = reads.ok + reads.not_found
-        found = f"{reads.ok:,} of {counted(answered, 'read')} found a record"
-        lines.append(("Hit ratio", f"{reads.ok / answered:.1%}: {found}"))
+        completed = reads.ok + reads.not_found
+        found = f"{reads.ok:,} of {counted(completed, 'read')} found a record"
+        lines.append(("Hit ratio", f"{reads.ok / completed:.1%}: {found}"))
     lines += [(Topic.ERRORS, error_text(error)) for error in summary.errors]
     if summary.integrity_violations:
         wrong = counted(summary.integrity_violations, "read")

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.capacity_curve import answer
+from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.comparison_rows import verdict_text
 from ycsbpy.report.comparison_text import cells
 from ycsbpy.report.files import write_file
@@ -40,7 +40,7 @@ def write_junit(document: Document, path: str) -> None:
     cases += [_Case(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
     if (capacity := document.capacity) is not None:
         name = " and ".join(capacity.objectives)
-        cases.append(_Case(name, " ".join(answer(capacity)), "" if capacity.rate else "failure"))
+        cases.append(_Case(name, " ".join(describe_capacity(capacity)), "" if capacity.rate else "failure"))
     seconds = sum(phase.seconds for phase in document.phases)
     write_file(path, _xml(f"ycsbpy.{document.command}", cases, seconds), private=document.is_private)
 

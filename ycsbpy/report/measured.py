@@ -139,11 +139,11 @@ class NamedDocument:
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
             return found._replace(spread=UNSTEADY / 2) if capacity.stalls else found
         run = self.run
-        answers = run.accounting.ok + run.accounting.not_found
-        value = math.log(run.throughput * answers / run.accounting.ok)
+        responses = run.accounting.ok + run.accounting.not_found
+        value = math.log(run.throughput * responses / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
-            return Estimate(value, answers**-0.5 if is_random else 0.0, _PACED_SPREAD)
+            return Estimate(value, responses**-0.5 if is_random else 0.0, _PACED_SPREAD)
         return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
     def overall(self, level: float, *, service: bool = False) -> dict[str, Estimate]:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.load_steps import mean_batch
-from ycsbpy.measure.objectives import PeriodMetrics, answered
+from ycsbpy.measure.objectives import PeriodMetrics, count_responses
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import added
@@ -108,7 +108,7 @@ class Metrics(NullObserver):
             batch, loaded = mean_batch(self._series, last.steps, last.batch), last.counts.records_by_kind
             records = sum(loaded.values()) if loaded else total.count * batch
             series = {**self._series, TOTAL: total}
-            share = answered(series) * batch / self._due if self._due else None
+            share = count_responses(series) * batch / self._due if self._due else None
             period = PeriodMetrics(series, records * NS_PER_SECOND / last.elapsed_ns, share)
             for slo in self._slos:
                 family.add_metric([str(slo)], slo.judge(period).met)
@@ -202,7 +202,7 @@ async def serving(metrics: Metrics, host: str, port: int) -> AsyncIterator[str]:
     registry = CollectorRegistry()
     registry.register(metrics)
 
-    shown = webserver.pages({"/metrics": lambda _: webserver.Answer(generate_latest(registry), CONTENT_TYPE_LATEST)})
+    shown = webserver.pages({"/metrics": lambda _: webserver.Response(generate_latest(registry), CONTENT_TYPE_LATEST)})
     try:
         listener = webserver.listen(host, port)
     except OSError as error:

@@ -73,7 +73,7 @@ class BatchedWorkload(Workload):
         """Return the single-record operations in a batch."""
         return self._rows[operation.number]
 
-    def answered(self, operation: Operation, results: Sequence[Result]) -> Result:
+    def record_results(self, operation: Operation, results: Sequence[Result]) -> Result:
         """Keep the result of each record until ``completed`` is called, and return the result of the batch."""
         self._results[operation.number] = results
         if self._workload.absent_share:

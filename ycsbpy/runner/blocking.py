@@ -11,10 +11,10 @@ if TYPE_CHECKING:
 
 __all__ = ["to_its_end"]
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 
-async def to_its_end(call: Callable[[], Answer], cancel: Callable[[], object] = lambda: None) -> Answer:
+async def to_its_end(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
     """Run a call on a thread and wait until it ends, also if this coroutine is cancelled.
 
     ``asyncio.to_thread`` returns at once if it is cancelled. The call would then continue to use objects that the

@@ -80,10 +80,10 @@ def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> Me
     table = workload.table
 
     async def awaited(op: Operation, call: Callable[..., Awaitable[Sequence[Result]]]) -> Result:
-        return workload.answered(op, await call(table, workload.rows(op)))
+        return workload.record_results(op, await call(table, workload.rows(op)))
 
     def blocking(op: Operation, call: Callable[..., Sequence[Result]]) -> Result:
-        return workload.answered(op, call(table, workload.rows(op)))
+        return workload.record_results(op, call(table, workload.rows(op)))
 
     finish: Callable[..., Any] = awaited if isinstance(driver, Driver) else blocking
 
@@ -97,11 +97,11 @@ def _never(op: Operation) -> Any:
     raise AssertionError(f"no call does operations of kind {op.kind}")
 
 
-def checked(answer: object) -> Result:
+def checked(returned: object) -> Result:
     """Return a driver's return value unchanged, or raise ``TypeError`` if it is not a ``Result``."""
-    if not isinstance(answer, Result):
-        raise TypeError(f"the driver returned {answer!r:.80}, not a Result")
-    return answer
+    if not isinstance(returned, Result):
+        raise TypeError(f"the driver returned {returned!r:.80}, not a Result")
+    return returned
 
 
 def abandoned(kind: int) -> Result:

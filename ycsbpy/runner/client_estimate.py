@@ -112,12 +112,12 @@ def too_few_clients(
 def has_slow_writes(summary: Summary) -> bool:
     """Whether much of the time went into writes that may have waited for a slow disk or replica. Read latency serves as
     the network baseline."""
-    answered = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
-    usual_ns = {kind: counts.value_at_percentile(50) for kind, counts in answered.items() if counts.total}
+    completed = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
+    usual_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
     writes = [kind for kind in usual_ns if _is_write(summary, kind)]
     read_ns = min((ns for kind, ns in usual_ns.items() if kind not in writes), default=0)
     slow = [kind for kind in writes if usual_ns[kind] - read_ns >= _SLOW_WRITE_NS]
-    waited_ns = sum((usual_ns[kind] - read_ns) * answered[kind].total for kind in slow)
+    waited_ns = sum((usual_ns[kind] - read_ns) * completed[kind].total for kind in slow)
     return not _is_mostly_own(summary) and waited_ns > _NOTABLE_WRITES * _service_ns(summary)
 
 
@@ -132,9 +132,11 @@ def is_unsteady(summary: Summary) -> bool:
     rate, mean_ns, latencies = _highest_rate(summary), _mean_ns(summary), _service_times(summary)
     if not rate or not mean_ns:
         return False
-    answered = [part.service for name, part in summary.series.items() if name != TOTAL and not name.endswith(_FAILURES)]
-    count = max(1, sum(counts.total for counts in answered))
-    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in answered) / count
+    completed = [
+        part.service for name, part in summary.series.items() if name != TOTAL and not name.endswith(_FAILURES)
+    ]
+    count = max(1, sum(counts.total for counts in completed))
+    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in completed) / count
     if rate * usual_ns / NS_PER_SECOND < _ALL_BUSY * summary.clients:
         return True
     if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * usual_ns:

@@ -125,6 +125,6 @@ async def _connect_engine(
 
 async def _expect_clients(driver: Any, count: int) -> None:
     expect = partial(driver.expect_clients, count)
-    answer = await to_its_end(expect) if isinstance(driver, SyncDriver) else expect()
-    if isawaitable(answer):
-        await answer
+    result = await to_its_end(expect) if isinstance(driver, SyncDriver) else expect()
+    if isawaitable(result):
+        await result

@@ -123,9 +123,9 @@ class _Clients(ClientLoop):
             if place is not None:
                 place.leave()
 
-    def _result_of_answer(self, answer: object) -> Result:
+    def _validate_result(self, returned: object) -> Result:
         """Validate a driver's return value whose type is unexpected. Called from the Cython client loop."""
-        return checked(answer)
+        return checked(returned)
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
         """Convert an exception or cancellation of a driver call to a result. Called from the Cython client loop."""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_batch
-from ycsbpy.measure.objectives import PeriodMetrics, answered
+from ycsbpy.measure.objectives import PeriodMetrics, count_responses
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.ops import TOTAL
@@ -47,7 +47,7 @@ class SloMonitor:
             return
         batch = mean_batch(series, self._plan.steps, self._plan.batch)
         found = series[TOTAL].count * batch if TOTAL in series else 0
-        done = answered(series) * batch
+        done = count_responses(series) * batch
         target = self._target_at((start_ns + end_ns) // 2)
         if self._plan.stages:
             target = mean_target(self._plan.target_points, start_ns, end_ns)

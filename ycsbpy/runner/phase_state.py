@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["NOT_STARTED", "AnswerChecks", "ClientsResult", "PhaseState"]
+__all__ = ["NOT_STARTED", "ClientsResult", "PhaseState", "ResultChecker"]
 
 NOT_STARTED = Result(Outcome.FAILED, error="not_started")
 """The result of an operation that was generated but not started, because the phase ended first."""
@@ -91,7 +91,7 @@ class PhaseState:
         )
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
-        self.checks = AnswerChecks(self.errors)
+        self.checks = ResultChecker(self.errors)
         self.tallies: dict[str, Tally] = {}
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[Client] = []
@@ -148,7 +148,7 @@ def _frozen(counts: Any, places: Iterable[str]) -> StatementCounts:
     return StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns, tuple(sorted(places)))
 
 
-class AnswerChecks:
+class ResultChecker:
     """Verifies returned data and counts errors, for clients in Python.
 
     ``violations`` counts the responses with wrong data, including those that the native engine found.

@@ -74,7 +74,7 @@ class DelayWatch:
 
     def __enter__(self) -> Self:
         self._before = _thread_times()
-        self._answers_waited_ns = -_answers_waited_ns(self._adapter)
+        self._response_wait_ns = -_response_wait_ns(self._adapter)
         self._thread = threading.Thread(target=self._look, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
@@ -82,7 +82,7 @@ class DelayWatch:
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
         self._asleep_ns = self._elapsed_ns - cpu - waited
-        self._answers_waited_ns += _answers_waited_ns(self._adapter)
+        self._response_wait_ns += _response_wait_ns(self._adapter)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
         self._over.set()
@@ -97,7 +97,7 @@ class DelayWatch:
             or self.load.cpu * self._elapsed_ns < _MIN_DELAY_NS
         ):
             return blocked
-        return busy_problem(self.load, self._answers_waited_ns / max(1, service_ns), advice)
+        return busy_problem(self.load, self._response_wait_ns / max(1, service_ns), advice)
 
     def _blocking_problem(self, advice: str) -> Problem | None:
         """Return a problem if user code blocked the event loop for too long."""
@@ -222,8 +222,8 @@ def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --wor
     )
 
 
-def _answers_waited_ns(adapter: EngineAdapter | None) -> int:
-    return 0 if adapter is None else adapter.answers_waited_ns()
+def _response_wait_ns(adapter: EngineAdapter | None) -> int:
+    return 0 if adapter is None else adapter.response_wait_ns()
 
 
 def _users_line(frame: FrameType | None) -> str:

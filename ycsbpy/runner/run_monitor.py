@@ -73,7 +73,7 @@ class Watch:
         self._stores = _Stores(observer)
         self._probe = None if unreachable is None else _Probe(unreachable)
         self._began_ns = self._good_ns = self._looked_ns = now_ns
-        self._answered = self._errors = self._affected = 0
+        self._succeeded = self._errors = self._affected = 0
         self._in_vain_ns = 0
 
     def look(
@@ -135,13 +135,13 @@ class Watch:
     def _measure_standstill(self, now_ns: int, ended: Accounting, begun: int) -> None:
         """Measure the time in which operations were in flight or failed and none succeeded. Time without operations
         does not count, because a low target leaves pauses."""
-        answered, errors = ended.ok + ended.not_found, ended.failed + ended.unknown
-        if answered > self._answered:
+        succeeded, errors = ended.ok + ended.not_found, ended.failed + ended.unknown
+        if succeeded > self._succeeded:
             self._in_vain_ns, self._good_ns, self._affected = 0, now_ns, 0
         elif begun > ended.done or errors > self._errors:
             self._in_vain_ns += now_ns - self._looked_ns
             self._affected += errors - self._errors
-        self._answered, self._errors, self._looked_ns = answered, errors, now_ns
+        self._succeeded, self._errors, self._looked_ns = succeeded, errors, now_ns
         self._in_flight = begun - ended.done
 
     def _probed_stores(self) -> list[LostStore]:

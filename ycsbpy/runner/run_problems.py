@@ -27,7 +27,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.silences import no_answers, total_stall_ns
+from ycsbpy.measure.silences import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores
@@ -126,7 +126,7 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
         return worst_first([*script_errors, *filter(None, others)])
-    stall, missed = no_answers(summary), _find_missed_target(summary, seen)
+    stall, missed = stall_warning(summary), _find_missed_target(summary, seen)
     if stall is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
         stall = None
     problems = (
@@ -371,7 +371,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     if events := _events(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
     problems = diagnosed.problems
-    for find in (no_answers, _find_missed_target):
+    for find in (stall_warning, _find_missed_target):
         before, now = find(summary), find(diagnosed)
         if now is not None:
             problems = tuple(now if one == before else one for one in problems)
@@ -467,7 +467,7 @@ def _is_delayed_by_python(summary: Summary) -> bool:
 
 def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
-    if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := no_answers(summary)):
+    if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
         return Cause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
     has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*CALL_RULES, "conflicts")
     if _is_delayed_by_python(summary) and not has_measured_cause:

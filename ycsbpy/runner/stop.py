@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterator
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 __all__ = [
     "INCOMPLETE_STEP",
@@ -67,7 +67,7 @@ class StopSignal:
         finally:
             self._listeners.remove(listener)
 
-    async def unless_requested(self, work: Coroutine[Any, Any, Answer]) -> Answer | None:
+    async def unless_requested(self, work: Coroutine[Any, Any, ResultT]) -> ResultT | None:
         """Await ``work``, for example connecting. Cancel it and return ``None`` if a stop is requested."""
         task = asyncio.ensure_future(work)
         with self.listening(task.cancel):

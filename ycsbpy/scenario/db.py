@@ -36,7 +36,7 @@ __all__ = [
     "is_script_error",
 ]
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 CLIENT_NUMBER = ContextVar("client_number", default=0)
 """The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
@@ -171,12 +171,12 @@ class Db(DbCalls):
 
     def transaction(
         self,
-        work: Callable[..., Awaitable[Answer]],
+        work: Callable[..., Awaitable[ResultT]],
         /,
         *arguments: object,
         pessimistic: bool | None = None,
         isolation: str = "",
-    ) -> Coroutine[Any, Any, Answer]:
+    ) -> Coroutine[Any, Any, ResultT]:
         """Run ``work(db, *arguments)`` in a new transaction, commit, and return its result. ``work`` receives the
         transaction's ``db``, and is retried after a conflict. Use this for an operation that has several transactions.
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
@@ -344,7 +344,7 @@ def _count_expected(db: Db, error: BaseException) -> None:
     counts[name] = counts.get(name, 0) + 1
 
 
-async def _without_rollback(work: Awaitable[Answer]) -> Answer:
+async def _without_rollback(work: Awaitable[ResultT]) -> ResultT:
     """Run the body of a ``db.transaction`` that has no separate transaction. ``Rollback`` becomes a ``UsageError``."""
     try:
         return await work

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.rehearsal import ALL_CALLS, DryRun, may_need_answers
+from ycsbpy.scenario.rehearsal import ALL_CALLS, DryRun, may_need_server
 from ycsbpy.scenario.steps import table_names
 from ycsbpy.wording import counted
 
@@ -98,7 +98,7 @@ def _simulate_load(
 
 def _excuse_failure(operation: Rehearsed) -> Rehearsed:
     """Clear an operation's failure if it may be due to records that the dry run did not load."""
-    if may_need_answers(operation):
+    if may_need_server(operation):
         return operation._replace(result=Result(Outcome.OK), needs_server=True)
     return operation
 
@@ -173,9 +173,9 @@ def _call_lines(call: Call) -> list[str]:
     """Format a database call and its result, with one line per key."""
     match call.name, call.arguments:
         case "get", (key, *_):
-            lines = [f"{_key_text(key)} -> {_bytes_text(call.answer)}"]
+            lines = [f"{_key_text(key)} -> {_bytes_text(call.response)}"]
         case "get_many", (keys, *_):
-            lines = [f"{_key_text(key)} -> {_bytes_text(call.answer.get(key))}" for key in dict.fromkeys(keys)]
+            lines = [f"{_key_text(key)} -> {_bytes_text(call.response.get(key))}" for key in dict.fromkeys(keys)]
         case "put", (key, value, *_):
             lines = [f"{_key_text(key)} = {_bytes_text(value)}"]
         case "put_many", (pairs, *_):
@@ -186,9 +186,12 @@ def _call_lines(call: Call) -> list[str]:
             lines = [_key_text(key) for key in keys]
         case "scan", (start, end, limit):
             end_text = _key_text(end) if end else "the end"
-            lines = [f"from {_key_text(start)}", f"to {end_text}, limit {limit} -> {counted(len(call.answer), 'key')}"]
+            lines = [
+                f"from {_key_text(start)}",
+                f"to {end_text}, limit {limit} -> {counted(len(call.response), 'key')}",
+            ]
         case "compare_and_swap", (key, old, new):
-            is_swapped, _ = call.answer
+            is_swapped, _ = call.response
             lines = [f"{_key_text(key)} = {_bytes_text(new)} if {_bytes_text(old)} -> {is_swapped}"]
         case "sql", (statement, parameters, *_):
             return _statement_lines(statement, parameters)

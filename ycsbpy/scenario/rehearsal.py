@@ -31,13 +31,18 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_CALLS", "Call", "DryRun", "Rehearsed", "may_need_answers"]
+__all__ = ["ALL_CALLS", "Call", "DryRun", "Rehearsed", "may_need_server"]
 
 _SECONDS = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
 _OWN_CALLS = ("sql", "command")
 ALL_CALLS = frozenset({"keys", *_OWN_CALLS})
-_WHATEVER_THE_ANSWER = ("raised_NameError", "raised_MissingAwaitError", "raised_NotSupportedError", "raised_UsageError")
+_DEFINITE_SCRIPT_ERRORS = (
+    "raised_NameError",
+    "raised_MissingAwaitError",
+    "raised_NotSupportedError",
+    "raised_UsageError",
+)
 """Script errors that would occur regardless of the server's responses."""
 
 
@@ -47,7 +52,7 @@ class Call(NamedTuple):
     name: str
     arguments: tuple[Any, ...]
     options: Mapping[str, Any]
-    answer: Any = None
+    response: Any = None
 
 
 class Rehearsed(NamedTuple):
@@ -75,9 +80,9 @@ class Rehearsed(NamedTuple):
         return pairs
 
 
-def may_need_answers(operation: Rehearsed) -> bool:
+def may_need_server(operation: Rehearsed) -> bool:
     """Whether a simulated operation failed in a way that real server responses might have prevented."""
-    return bool(operation.result.outcome and operation.calls) and operation.result.error not in _WHATEVER_THE_ANSWER
+    return bool(operation.result.outcome and operation.calls) and operation.result.error not in _DEFINITE_SCRIPT_ERRORS
 
 
 class DryRun:
@@ -145,9 +150,9 @@ class DryRun:
                         result = await performer.execute(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
-            lacks_answers = has_lookups or any(call.name in _OWN_CALLS for call in self._calls)
+            lacks_responses = has_lookups or any(call.name in _OWN_CALLS for call in self._calls)
             has_ended_early = bool(result.outcome) or any(call.name == "rollback" for call in self._calls)
-            needs_server = lacks_answers and has_ended_early and result.error not in _WHATEVER_THE_ANSWER
+            needs_server = lacks_responses and has_ended_early and result.error not in _DEFINITE_SCRIPT_ERRORS
             if needs_server:
                 result = Result(Outcome.OK)
             done.append(Rehearsed(step.name, number, self._calls.copy(), result, needs_server))
@@ -206,7 +211,9 @@ class _NotingAccess:
             raise refusal("swap" if name == "compare_and_swap" else "ttl")
         if name.endswith("_many"):
             arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)
-        answer = await getattr(self.target, name)(*arguments, **options)
+        response = await getattr(self.target, name)(*arguments, **options)
         options["lock"] = options.pop("to_write", False) and self.locks
-        self.calls.append(Call(name, arguments, options, answer.copy() if isinstance(answer, dict | list) else answer))
-        return answer
+        self.calls.append(
+            Call(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)
+        )
+        return response

@@ -51,11 +51,11 @@ async def call_with(db: Db, function: Function, *arguments: object) -> Any:
     were not awaited."""
     with noticing_awaits() as client:
         client.db = db
-        answer = await failing_if_cancelled_inside(function)(db, *arguments)
+        result = await failing_if_cancelled_inside(function)(db, *arguments)
     check_calls(db)
     if db._table.has_sessions:  # noqa: SLF001  hidden from users
         db._calls.check_ended()  # noqa: SLF001
-    return answer
+    return result
 
 
 async def call_once(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
@@ -64,11 +64,11 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
-        answer = await call_step(db, step, scenario, config)
+        result = await call_step(db, step, scenario, config)
     setting = getattr(db._table.access, "first_setting", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
         connection_log().setting_before_run = printable(safe_data(" ".join(setting.split())), 80)
-    return answer
+    return result
 
 
 async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arguments: object) -> Any:

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.statistics.crossing import CrossingRange
 
-__all__ = ["Answer", "CapacitySearch", "Ending", "Step"]
+__all__ = ["CapacitySearch", "Ending", "SearchResult", "Step"]
 
 _USUAL_S = 180
 """The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
@@ -78,7 +78,7 @@ class Ending(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class SearchResult:
     """The highest ``rate`` that meets the SLOs, with its 95 % interval from ``low`` to ``high``.
 
     ``rate`` is 0 if no rate met the SLOs, and ``high`` is infinite if no rate missed them. If the search was stopped
@@ -117,7 +117,7 @@ class CapacitySearch:
         self._scale = seconds / _USUAL_S
         self._max_rate = max_rate
         self._spent = 0
-        self._answer: Answer | None = None
+        self._result: SearchResult | None = None
         self._steps = self._double_and_narrow(min(first_rate, max_rate))
         self._step: Step | None = None
         self._counts: list[StepCounts] = []
@@ -157,13 +157,13 @@ class CapacitySearch:
             or (is_met and seconds >= self._step.min_seconds)
         )
 
-    def answer(self) -> Answer:
+    def result(self) -> SearchResult:
         """Return the result. If the search has not ended, this ends it with the best result so far."""
         self._keep_counts()
         self._steps = iter(())
-        if self._answer is None:
-            self._answer = self._answer_so_far()
-        return self._answer
+        if self._result is None:
+            self._result = self._result_so_far()
+        return self._result
 
     # ---- the stages of the search
 
@@ -173,13 +173,13 @@ class CapacitySearch:
             rate /= 10
             yield from self._try(rate)
             if self._lowest_missed() <= rate:
-                self._answer = Answer(0, 0, 0, Ending.TOO_LOW, self._worst())
+                self._result = SearchResult(0, 0, 0, Ending.TOO_LOW, self._worst())
                 return
         while min(rate * 2, self._max_rate) < self._lowest_missed():
             if rate >= self._max_rate:
                 yield Step(rate, 1, self._long(_HOLD_S), self._long(_HOLD_S))
                 if self._excess() <= 1:
-                    self._answer = Answer(rate, rate, math.inf, Ending.MAX_RATE_REACHED)
+                    self._result = SearchResult(rate, rate, math.inf, Ending.MAX_RATE_REACHED)
                     return
             if self._spent > self._long(_MAX_DOUBLING_S):
                 return
@@ -206,7 +206,7 @@ class CapacitySearch:
             if held or not in_time:
                 break
         slo_index, at = self._estimate()
-        self._answer = Answer(
+        self._result = SearchResult(
             rate if held else min(rate, at.cautious),
             at.low,
             at.high,
@@ -217,7 +217,7 @@ class CapacitySearch:
         if seconds < _FEW_SECONDS:
             yield Step(rate * _LOWER_RATE, 1, self._long(_LOWER_S), self._long(_LOWER_S))
             if self._crossings[slo_index].excess(self._crossings[slo_index].steps[-1]) > 1 / 4:
-                self._answer = replace(self._answer, stalls=seconds)
+                self._result = replace(self._result, stalls=seconds)
 
     def _long(self, seconds: int) -> int:
         return max(1, round(seconds * self._scale))
@@ -239,15 +239,15 @@ class CapacitySearch:
         estimates = [(index, self._crossings[index].estimate()) for index in missed]
         return min(estimates, key=lambda estimate: estimate[1].middle)
 
-    def _answer_so_far(self) -> Answer:
+    def _result_so_far(self) -> SearchResult:
         missed = self._lowest_missed()
         met = max((step.rate for step in self._crossings[0].steps if step.rate < missed), default=0.0)
         if met * 2 < missed < math.inf:  # too far apart to estimate what is between them
-            return Answer(met, met, missed, Ending.STOPPED, self._worst())
+            return SearchResult(met, met, missed, Ending.STOPPED, self._worst())
         if missed < math.inf:
             slo_index, at = self._estimate()
-            return Answer(min(at.cautious, self._max_rate), at.low, at.high, Ending.STOPPED, slo_index)
-        return Answer(met, met, math.inf if met else 0, Ending.STOPPED)
+            return SearchResult(min(at.cautious, self._max_rate), at.low, at.high, Ending.STOPPED, slo_index)
+        return SearchResult(met, met, math.inf if met else 0, Ending.STOPPED)
 
     # ---- the current step
 

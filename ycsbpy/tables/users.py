@@ -165,7 +165,7 @@ class Heartbeat:
         """Whether the catalog has listed this heartbeat. Some TiKV drivers cannot list metadata entries."""
         self._had_manifest = False
         self._acknowledged = 0.0
-        self._unanswered: set[float] = set()
+        self._unacknowledged: set[float] = set()
         """The timestamps of unacknowledged heartbeat writes, which the database may or may not have applied."""
         self._entered_s = self._renewed_s = time.monotonic()
         self._beats = 0
@@ -173,10 +173,10 @@ class Heartbeat:
 
     async def write(self) -> None:
         stamp, began_s = time.time(), time.monotonic()
-        self._unanswered.add(stamp)
+        self._unacknowledged.add(stamp)
         entry = {**FORMAT.marker, **asdict(replace(self._user, written_s=stamp))}
         if not await self._table.write(self.name, json.dumps(entry)):
-            self._unanswered.discard(stamp)
+            self._unacknowledged.discard(stamp)
             self._acknowledged, self._renewed_s = stamp, began_s
 
     async def enter(self) -> None:
@@ -285,7 +285,7 @@ class Heartbeat:
     def _is_outdated(self) -> bool:
         """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
         own = users_of(self._table).get(self.name)
-        return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unanswered
+        return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unacknowledged
 
     def _has_matching_manifest(self) -> bool:
         """Return whether the table has a manifest that matches this command's record format."""

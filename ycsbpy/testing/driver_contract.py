@@ -379,17 +379,17 @@ class DriverContract:
             kind, arguments = call[0], call[1:]
             if kind is OpKind.SCAN and not capabilities_of(session.driver).data_limits.scans:
                 continue
-            answer = session.at_once([call])[0]
+            actual = session.at_once([call])[0]
             if kind is OpKind.READ_MODIFY_WRITE:
                 expected = reference.read(*arguments[:3])
                 if expected.outcome is Outcome.OK:
                     reference.update(table, arguments[1], arguments[3])
             else:
                 expected = getattr(reference, kind.name.lower())(*arguments)
-            if kind is OpKind.DELETE and answer.outcome is Outcome.NOT_FOUND:
-                answer = Result(Outcome.OK)
-            rows = None if answer.rows is None else list(answer.rows)
-            assert answer._replace(rows=rows) == expected, f"{kind.name} {arguments}"
+            if kind is OpKind.DELETE and actual.outcome is Outcome.NOT_FOUND:
+                actual = Result(Outcome.OK)
+            rows = None if actual.rows is None else list(actual.rows)
+            assert actual._replace(rows=rows) == expected, f"{kind.name} {arguments}"
 
     def _drawn_call(self, draw: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
         key = b"k%d" % draw.randrange(20)
@@ -421,14 +421,14 @@ class DriverContract:
             if kind is OpKind.READ_MODIFY_WRITE:  # all records are read before any is written
                 rows = list({row.key: row for row in rows}.values())
             method = getattr(session.driver, f"batch_{kind.name.lower()}")
-            answers = session.finish(method(table, rows))
-            assert len(answers) == len(rows)
-            for row, answer in zip(rows, answers, strict=True):
-                _check_form(kind, answer)
+            results = session.finish(method(table, rows))
+            assert len(results) == len(rows)
+            for row, actual in zip(rows, results, strict=True):
+                _check_form(kind, actual)
                 expected = self._expected(reference, kind, table, row)
-                if kind is OpKind.DELETE and answer.outcome is Outcome.NOT_FOUND:
-                    expected = answer
-                assert answer == expected, f"{kind.name} {row.key!r}"
+                if kind is OpKind.DELETE and actual.outcome is Outcome.NOT_FOUND:
+                    expected = actual
+                assert actual == expected, f"{kind.name} {row.key!r}"
 
     def _drawn_row(self, draw: random.Random, kind: OpKind, limits: DataLimits) -> Operation:
         some = sorted(draw.sample(self.fields, draw.randint(1, len(self.fields))), key=list(self.fields).index)

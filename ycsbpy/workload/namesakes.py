@@ -36,7 +36,7 @@ _VALUES: Mapping[str, Any] = {
     "native_source": OperationSource | None,
     "strict_data": StrictData | None,
 }
-_ANSWERS: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
+_METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
@@ -73,9 +73,9 @@ def _is_valid_override(workload: Workload, name: str) -> bool:
     if not has_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
-    if name not in _ANSWERS or _is_ours(method):
+    if name not in _METHOD_RETURN_TYPES or _is_ours(method):
         return True
-    arguments, kind = _ANSWERS[name]
+    arguments, kind = _METHOD_RETURN_TYPES[name]
     return isinstance(method(*arguments), kind)
 
 

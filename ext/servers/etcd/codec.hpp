@@ -166,7 +166,7 @@ class Session final : public servers::Session {
             return finish(index);
         }
         if (status.code == grpc::StatusCode::ok) {
-            exchange.answered(http2::as_text(_streams[index].response.view()));
+            exchange.on_response(http2::as_text(_streams[index].response.view()));
             return proceed(index);
         }
         if (std::ranges::find(_old_token, status.message) != _old_token.end()) {

@@ -106,7 +106,7 @@ class Exchange {
 
     // ---- results of the current message
 
-    void answered(std::string_view response) {
+    void on_response(std::string_view response) {
         expect(has_header(response), "a response has no header");
         if (_requests.size() == 1) {
             return take(_requests.items[0].place, response);

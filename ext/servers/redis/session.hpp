@@ -100,7 +100,7 @@ class Session : public servers::Session {
             const Sent sent = _sent.front();
             _sent.pop_front();
             if (sent.call != nullptr) {
-                answered(sent, _common.reply, now_ns);
+                dispatch_reply(sent, _common.reply, now_ns);
             }
         }
         return bytes.size() - left.size();
@@ -164,7 +164,7 @@ class Session : public servers::Session {
     static constexpr std::uint32_t kAsking = 0x100;  ///< in `Call::step`: the key's slot is moving to this node
     static constexpr std::size_t kCodeOfErr = 32;
 
-    void answered(const Sent& sent, const Reply& reply, std::int64_t now_ns) {
+    void dispatch_reply(const Sent& sent, const Reply& reply, std::int64_t now_ns) {
         Call& call = *sent.call;
         if (reply.kind != Reply::Kind::error) [[likely]] {
             use(sent, reply, now_ns);

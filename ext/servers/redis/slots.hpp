@@ -54,11 +54,11 @@ class Slots {
         const servers::Words question{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
         auto known = _named.find(question);
         if (known == _named.end()) {
-            const servers::Words answer = context.ask(question);
-            if (answer.empty()) {
+            const servers::Words response = context.ask(question);
+            if (response.empty()) {
                 return servers::kNoPool;
             }
-            known = _named.emplace(question, static_cast<std::uint32_t>(servers::number(answer[0]))).first;
+            known = _named.emplace(question, static_cast<std::uint32_t>(servers::number(response[0]))).first;
         }
         if (has_moved) {
             _pools[of(key)] = known->second;

@@ -56,9 +56,10 @@ class Context {
         if (_meanings.size() >= kMaxCachedErrors) {
             _meanings.clear();
         }
-        const Words answer = ask({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
-        return _meanings[std::string(code)] = {answer.at(0), answer.at(1), static_cast<Outcome>(number(answer.at(2))),
-                                               static_cast<After>(number(answer.at(3)))};
+        const Words response = ask({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
+        return _meanings[std::string(code)] = {response.at(0), response.at(1),
+                                               static_cast<Outcome>(number(response.at(2))),
+                                               static_cast<After>(number(response.at(3)))};
     }
 
     /// Whether a field has the value that `dataintegrity` writes.

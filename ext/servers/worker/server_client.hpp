@@ -14,7 +14,7 @@ namespace ycsbpy::servers {
 
 class Connection;
 
-enum class Wait : std::uint8_t { nothing, due, connection, answer, backoff };
+enum class Wait : std::uint8_t { nothing, due, connection, response, backoff };
 
 class Client : public engine::PhaseClient {
   public:

@@ -109,7 +109,7 @@ std::vector<std::uint64_t> ServerEngine::take_lost() {
 
 std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_unanswered() {
     std::vector<std::pair<std::uint64_t, int>> taken;
-    for (const Unanswered& connection : _parts->shared.unanswered.take()) {
+    for (const AbandonedConnection& connection : _parts->shared.unanswered.take()) {
         taken.emplace_back(connection.ticket, duplicate(connection.socket.get()));
     }
     return taken;

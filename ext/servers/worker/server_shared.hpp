@@ -62,7 +62,7 @@ struct Arrival {
 }
 
 /// A connection that was closed with a call in flight. The server may still be executing that call.
-struct Unanswered {
+struct AbandonedConnection {
     std::uint64_t ticket = 0;
     loop::Fd socket;
 };
@@ -83,7 +83,7 @@ class ServerShared final : public engine::SharedPhase {
     ServerPlan plan;                                               ///< constant while threads run
     std::vector<Mailbox<std::variant<Arrival, Words>>> mailboxes;  ///< to each thread: connections and updates
     Mailbox<std::uint64_t> lost;                                   ///< to Python: the IDs of lost connections
-    Mailbox<Unanswered> unanswered;                                ///< to Python: calls to cancel on the server
+    Mailbox<AbandonedConnection> unanswered;                       ///< to Python: calls to cancel on the server
 
   private:
     void wake_threads() noexcept override {

@@ -302,7 +302,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         take_ended(connection);
         const std::int64_t now = loop::now_ns();
         for (std::uint32_t index = 0; connection.calls != 0; ++index) {
-            if (Client& client = _clients[index]; client.wait == Wait::answer && client.connection == &connection) {
+            if (Client& client = _clients[index]; client.wait == Wait::response && client.connection == &connection) {
                 --connection.calls;
                 if (client.deadline_ns <= now) {
                     client.call.give_up("timeout", within("no response"));
@@ -330,8 +330,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             return;
         }
         pool.next_question_ns = now + kQuestionPauseNs;
-        const Words answer = _context.ask({"outdated", std::to_string(misled.ticket), message});
-        const std::set<std::string> tickets(answer.begin(), answer.end());
+        const Words response = _context.ask({"outdated", std::to_string(misled.ticket), message});
+        const std::set<std::string> tickets(response.begin(), response.end());
         for (const auto& connection : _connections) {
             if (connection != nullptr && tickets.contains(std::to_string(connection->ticket))) {
                 connection->is_outdated = true;
@@ -390,7 +390,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             connection.is_free = false;
             ++connection.calls;
             ++_requests;
-            client.wait = Wait::answer;
+            client.wait = Wait::response;
             client.connection = &connection;
             use(connection, [&] { connection.session().begin(client.call); });
         }
@@ -443,7 +443,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         Client& client = _clients[index];
         if (client.has_progressed()) {
             renew(client, index, now);
-        } else if (client.wait == Wait::answer) {
+        } else if (client.wait == Wait::response) {
             close(*client.connection, "connection_lost", "it was closed, because another call got no response");
         } else {
             const std::string problem = _shared.problem(client.pool);
@@ -452,7 +452,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
-        if (client.wait == Wait::answer) {
+        if (client.wait == Wait::response) {
             close(*client.connection, "interrupted", {});
         } else {
             stop_waiting(index, "interrupted", {}, now);

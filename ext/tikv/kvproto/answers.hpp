@@ -16,7 +16,7 @@
 namespace ycsbpy::kvproto {
 
 /// The response to one command. The command determines which fields are used.
-struct Answer {
+struct Response {
     std::uint32_t command = 0;  ///< field number in the oneof; 0: the store does not support the command
     bool has_region_error = false;
     bool not_found = false;
@@ -27,12 +27,12 @@ struct Answer {
 };
 
 /// How the fields of a response are used. Field 1 is the Region error in all of them.
-struct AnswerLayout {
+struct ResponseLayout {
     std::uint32_t error = 2;  ///< number of the field with the error; 0: there is none
     bool is_get = false;      ///< field 3 is the value, and field 4 the not-found flag
 };
 
-[[nodiscard]] constexpr AnswerLayout layout_of(std::uint32_t command) noexcept {
+[[nodiscard]] constexpr ResponseLayout layout_of(std::uint32_t command) noexcept {
     switch (static_cast<Command>(command)) {
         case Command::raw_get:
         case Command::kv_get:
@@ -50,23 +50,24 @@ struct AnswerLayout {
 }
 
 /// Decode the body of any response.
-[[nodiscard]] inline bool read_answer(std::uint32_t command, std::string_view body, Answer& answer) noexcept {
-    answer = Answer{};
-    answer.command = command;
-    answer.body = body;
-    const AnswerLayout layout = layout_of(command);
+[[nodiscard]] inline bool read_response_body(std::uint32_t command, std::string_view body,
+                                             Response& response) noexcept {
+    response = Response{};
+    response.command = command;
+    response.body = body;
+    const ResponseLayout layout = layout_of(command);
     Reader reader(body);
     for (Field field; reader.next(field);) {
         if (field.number == 1 && field.type == WireType::bytes) {
-            answer.region_error = field.bytes;
-            answer.has_region_error = true;
+            response.region_error = field.bytes;
+            response.has_region_error = true;
         } else if (field.number == layout.error && field.type == WireType::bytes) {
-            answer.error = field.bytes;
+            response.error = field.bytes;
         } else if (layout.is_get) {
             if (field.number == 3 && field.type == WireType::bytes) {
-                answer.value = field.bytes;
+                response.value = field.bytes;
             } else if (field.number == 4 && field.type == WireType::varint) {
-                answer.not_found = field.value != 0;
+                response.not_found = field.value != 0;
             }
         }
     }
@@ -82,8 +83,8 @@ struct Pair {
 
 /// Call `on_pair(pair)` for each pair in the response to a scan or batch get. Returns false if the response is invalid.
 template <class OnPair>
-[[nodiscard]] bool each_pair(const Answer& answer, OnPair&& on_pair) {
-    Reader reader(answer.body);
+[[nodiscard]] bool each_pair(const Response& response, OnPair&& on_pair) {
+    Reader reader(response.body);
     for (Field field; reader.next(field);) {
         if (field.number != 2 || field.type != WireType::bytes) {
             continue;
@@ -111,19 +112,19 @@ template <class OnPair>
 /// Decodes batches. Reuse the object to avoid allocations.
 class BatchReader {
   public:
-    /// Call `on_answer(id, answer)` for each response. Returns false if the message is invalid or the numbers of ids
-    /// and responses differ. `on_answer` may already have been called for some responses then.
-    template <class OnAnswer>
-    [[nodiscard]] bool read(std::string_view message, OnAnswer&& on_answer) {
+    /// Call `on_response(id, answer)` for each response. Returns false if the message is invalid or the numbers of ids
+    /// and responses differ. `on_response` may already have been called for some responses then.
+    template <class OnResponse>
+    [[nodiscard]] bool read(std::string_view message, OnResponse&& on_response) {
         if (!collect(message)) {
             return false;
         }
         for (std::size_t i = 0; i < _ids.size(); ++i) {
-            Answer answer;
-            if (!read_response(_responses[i], answer)) {
+            Response response;
+            if (!read_response(_responses[i], response)) {
                 return false;
             }
-            on_answer(_ids[i], answer);
+            on_response(_ids[i], response);
         }
         return true;
     }
@@ -153,13 +154,13 @@ class BatchReader {
         return reader.good() && _ids.size() == _responses.size();
     }
 
-    [[nodiscard, gnu::flatten]] static bool read_response(std::string_view bytes, Answer& answer) noexcept {
+    [[nodiscard, gnu::flatten]] static bool read_response(std::string_view bytes, Response& response) noexcept {
         Reader reader(bytes);
         Field field;
         bool good = true;
         while (reader.next(field)) {
             if (field.type == WireType::bytes) {
-                good = read_answer(field.number, field.bytes, answer) && good;
+                good = read_response_body(field.number, field.bytes, response) && good;
             }
         }
         return good && reader.good();

@@ -116,9 +116,9 @@ struct LedRegion {
 
 /// Decode all Regions in a response from PD. `number` is the number of the field that has them: 4 in a
 /// ScanRegionsResponse, 2 in a BatchScanRegionsResponse. Returns false if the response is invalid.
-[[nodiscard]] inline bool read_led_regions(std::string_view answer, std::uint32_t number,
+[[nodiscard]] inline bool read_led_regions(std::string_view response, std::uint32_t number,
                                            std::vector<LedRegion>& regions) {
-    Reader reader(answer);
+    Reader reader(response);
     bool good = true;
     for (Field field; reader.next(field);) {
         if (field.number != number || field.type != WireType::bytes) {

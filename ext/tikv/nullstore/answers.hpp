@@ -31,9 +31,9 @@ namespace ycsbpy::nullstore {
 }
 
 /// Builds a null store's canned response to each command.
-class Answers {
+class CannedResponses {
   public:
-    explicit Answers(std::string_view value) {
+    explicit CannedResponses(std::string_view value) {
         _row.resize(kvproto::bytes_field_size(3, value.size()));
         kvproto::write_bytes_field(_row.data(), 3, value);
         _locked.resize(kvproto::bytes_field_size(5, value.size()));
@@ -180,13 +180,13 @@ class Answers {
 /// Returns false if the request is invalid.
 class BatchAnswerer {
   public:
-    [[nodiscard]] bool answer(const Answers& answers, std::string_view message, http2::Buffer& out,
-                              std::uint64_t& seen) {
+    [[nodiscard]] bool reply(const CannedResponses& responses, std::string_view message, http2::Buffer& out,
+                             std::uint64_t& seen) {
         _ids.clear();
         kvproto::Reader reader(message);
         for (kvproto::Field field; reader.next(field);) {
             if (field.number == 1 && field.type == kvproto::WireType::bytes) {
-                if (!answers.add_to_batch(field.bytes, out)) {
+                if (!responses.add_to_batch(field.bytes, out)) {
                     return false;
                 }
                 ++seen;

@@ -31,7 +31,7 @@ class Delays {
 
     /// Return when the response to a message with this many commands is due. Each command takes the first free worker.
     /// Service starts when the worker is free, not when a timer fires, so that timer delays do not accumulate.
-    [[nodiscard]] std::int64_t answer_at(std::int64_t came_ns, std::uint64_t commands) noexcept {
+    [[nodiscard]] std::int64_t response_due_ns(std::int64_t came_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
             return came_ns + draw();
         }

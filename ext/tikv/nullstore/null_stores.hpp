@@ -24,7 +24,7 @@ class NullStores {
   public:
     /// Listens on one free port of 127.0.0.1 for each store. Throws std::system_error if that fails.
     NullStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0, const Delay& delay = {})
-        : _answers(value), _drop_after(drop_after), _delays(delay), _room(kReadRoom) {
+        : _responses(value), _drop_after(drop_after), _delays(delay), _room(kReadRoom) {
         _reactor.add(_waker.fd(), loop::kReadable, kWakerId);
         for (std::size_t i = 0; i < stores; ++i) {
             _listeners.push_back(listen_somewhere());
@@ -63,7 +63,7 @@ class NullStores {
                 serve(event.data.u64 - _listeners.size());
             }
         }
-        answer_due();
+        send_due_responses();
     }
 
     void stop() noexcept {
@@ -119,7 +119,7 @@ class NullStores {
             _free.pop_back();
             _reactor.add(fd.get(), loop::kReadable, place + _listeners.size());
             _sessions[place] = {
-                std::make_unique<Session>(std::move(fd), _answers, _counts, _drop_after, _delays, _times), false};
+                std::make_unique<Session>(std::move(fd), _responses, _counts, _drop_after, _delays, _times), false};
             ++_counts.connections;
         }
     }
@@ -139,10 +139,10 @@ class NullStores {
         return first;
     }
 
-    void answer_due() {
+    void send_due_responses() {
         for (std::size_t i = 0; !_delays.are_none() && i < _sessions.size(); ++i) {
             if (_sessions[i].session != nullptr) {
-                went_on(i, _sessions[i].session->answer_due());
+                went_on(i, _sessions[i].session->send_due_responses());
             }
         }
     }
@@ -165,7 +165,7 @@ class NullStores {
         bool watches_write = false;
     };
 
-    Answers _answers;
+    CannedResponses _responses;
     std::uint64_t _drop_after;
     Delays _delays;
     Recorder _times{1, 1, false};

@@ -38,10 +38,10 @@ struct Counts {
 class Session {
   public:
     /// Closes the connection after `drop_after` responses (0: never).
-    Session(loop::Fd fd, const Answers& answers, Counts& counts, std::uint64_t drop_after, Delays& delays,
+    Session(loop::Fd fd, const CannedResponses& responses, Counts& counts, std::uint64_t drop_after, Delays& delays,
             Recorder& times)
         : _fd(std::move(fd)),
-          _answers(answers),
+          _responses(responses),
           _counts(counts),
           _drop_after(drop_after),
           _delays(delays),
@@ -58,7 +58,7 @@ class Session {
 
     /// Send all delayed responses that are due, and record their service times. Returns false if the connection has
     /// ended.
-    [[nodiscard]] bool answer_due() {
+    [[nodiscard]] bool send_due_responses() {
         bool some = false;
         for (std::int64_t now = 0; !_held.empty() && _held.top().due_ns <= (now = loop::now_ns());) {
             const Held held = _held.top();
@@ -92,8 +92,8 @@ class Session {
                 break;
             }
         }
-        _answered += _counts.commands - before;
-        return write() && alive && (_drop_after == 0 || _answered < _drop_after);
+        _response_count += _counts.commands - before;
+        return write() && alive && (_drop_after == 0 || _response_count < _drop_after);
     }
 
     // ---- http2::Handler
@@ -125,7 +125,7 @@ class Session {
             return;
         }
         Stream& stream = found->second;
-        const bool good = stream.reader.feed(data, [&](http2::Bytes message) { answer(ref.id, stream, message); });
+        const bool good = stream.reader.feed(data, [&](http2::Bytes message) { reply(ref.id, stream, message); });
         if (!good || _broken) {
             _broken = false;
             _streams.erase(found);
@@ -184,7 +184,7 @@ class Session {
         return config;
     }
 
-    void answer(std::uint32_t id, Stream& stream, http2::Bytes message) {
+    void reply(std::uint32_t id, Stream& stream, http2::Bytes message) {
         if (_free.empty()) {
             _free.push_back(_buffers.size());
             _buffers.push_back(std::make_unique<http2::Buffer>());
@@ -195,7 +195,7 @@ class Session {
         [[maybe_unused]] std::byte* const prefix = out.extend(grpc::kPrefixSize);
         if (stream.is_batch) {
             ++_counts.batches;
-            if (!_batch.answer(_answers, http2::as_text(message), out, _counts.commands)) {
+            if (!_batch.reply(_responses, http2::as_text(message), out, _counts.commands)) {
                 out.clear();
                 _broken = true;
                 return;
@@ -207,14 +207,14 @@ class Session {
         } else {
             ++_counts.commands;
             _body.clear();
-            _answers.add_body(stream.command, http2::as_text(message), _body);
+            _responses.add_body(stream.command, http2::as_text(message), _body);
             out.append(http2::as_bytes(_body));
         }
         _free.pop_back();
         grpc::write_prefix(out.data(), static_cast<std::uint32_t>(out.size() - grpc::kPrefixSize));
         if (stream.is_batch && !_delays.are_none()) {
             const std::uint64_t commands = _counts.commands - before;
-            _held.push({_delays.answer_at(_came_ns, commands), _came_ns, id, tag, commands});
+            _held.push({_delays.response_due_ns(_came_ns, commands), _came_ns, id, tag, commands});
             return;
         }
         if (!stream.stays_open()) {
@@ -268,10 +268,10 @@ class Session {
     }
 
     loop::Fd _fd;
-    const Answers& _answers;
+    const CannedResponses& _responses;
     Counts& _counts;
     std::uint64_t _drop_after;
-    std::uint64_t _answered = 0;
+    std::uint64_t _response_count = 0;
     Delays& _delays;
     Recorder& _times;
     std::priority_queue<Held, std::vector<Held>, std::greater<>> _held;

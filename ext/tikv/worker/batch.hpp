@@ -50,10 +50,10 @@ template <class ValueSize>
 class FoundValues {
   public:
     /// Decode a batch get response. Returns false if it is invalid or reports an error for a key.
-    [[nodiscard]] bool read(const kvproto::Answer& answer) {
+    [[nodiscard]] bool read(const kvproto::Response& response) {
         bool good = true;
         _pairs.clear();
-        good = kvproto::each_pair(answer,
+        good = kvproto::each_pair(response,
                                   [&](const kvproto::Pair& pair) {
                                       good = good && !pair.has_error;
                                       _pairs.emplace_back(pair.key, pair.value);

@@ -91,10 +91,10 @@ class BatchParts {
     }
 
     /// Process the response to a part's read. Rows that exist continue to the next stage, if there is one.
-    void part_read(Client& part, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void part_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Batch& batch = batch_of(part);
         FoundValues found;
-        if (!found.read(answer)) {
+        if (!found.read(response)) {
             return self().finish(part, index, Outcome::failed, "bad_row", "the response cannot be read", now);
         }
         std::string whole;

@@ -35,7 +35,7 @@ enum class Wait : std::uint8_t {
     pause,      ///< the end of the pause before the next attempt
     sending,    ///< the end of the event loop iteration, which sends its request
     region,     ///< the Region of its key
-    answer,     ///< the store's response
+    response,   ///< the store's response
     parts,      ///< the parts of its batch
     timestamp,  ///< a timestamp from PD
     lock,       ///< the control plane's resolution of a lock or a transaction

@@ -87,9 +87,9 @@ bool Engine::has_tls() noexcept {
 
 // ---- the control plane
 
-Learnt Engine::learn(std::string_view answer, std::uint32_t field) {
+Learnt Engine::learn(std::string_view reply, std::uint32_t field) {
     std::vector<tikv::LedRegion> regions;
-    if (!kvproto::read_led_regions(answer, field, regions)) {
+    if (!kvproto::read_led_regions(reply, field, regions)) {
         throw std::invalid_argument("PD's response cannot be read");
     }
     Learnt learnt{regions.size(), regions.empty() ? std::string() : regions.back().region.end};
@@ -123,16 +123,16 @@ Wanted Engine::questions(std::int64_t wait_ns) {
     return _parts->asked = _parts->shared.questions_due(wait_ns);
 }
 
-void Engine::answered(std::string problem) {
-    _parts->shared.answer(std::exchange(_parts->asked, {}), std::move(problem));
+void Engine::on_response(std::string problem) {
+    _parts->shared.reply(std::exchange(_parts->asked, {}), std::move(problem));
 }
 
 std::optional<LockQuestion> Engine::lock_question(std::int64_t wait_ns) {
     return _parts->shared.lock_questions.take(wait_ns);
 }
 
-void Engine::lock_answered(LockAnswer answer) {
-    _parts->shared.inboxes.at(answer.ticket.thread).put(std::move(answer));
+void Engine::complete_lock_query(LockResolution reply) {
+    _parts->shared.inboxes.at(reply.ticket.thread).put(std::move(reply));
 }
 
 // ---- the threads

@@ -37,7 +37,7 @@ class Engine final : public PhaseEngine {
 
     /// Add the Regions in a response from PD to the map; see `kvproto::read_led_regions`. Throws std::invalid_argument
     /// if the response cannot be decoded.
-    Learnt learn(std::string_view answer, std::uint32_t field);
+    Learnt learn(std::string_view reply, std::uint32_t field);
 
     /// Set the member of PD that gives out timestamps. Only for transactions.
     void set_pd_leader(const std::string& address, std::uint64_t cluster_id);
@@ -55,11 +55,11 @@ class Engine final : public PhaseEngine {
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
-    void answered(std::string problem);
+    void on_response(std::string problem);
 
     /// Take the next request to resolve a lock or a transaction; see `LockQuestions::take`.
     [[nodiscard]] std::optional<LockQuestion> lock_question(std::int64_t wait_ns);
-    void lock_answered(LockAnswer answer);
+    void complete_lock_query(LockResolution reply);
 
     // ---- results, also during the phase
 

@@ -45,7 +45,7 @@ struct LockQuestion {
 /// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.lock_questions.LockState`.
 enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, not_found_out = 4 };
 
-struct LockAnswer {
+struct LockResolution {
     LockTicket ticket;
     LockState state = LockState::not_found_out;
     std::int64_t pause_ns = 0;

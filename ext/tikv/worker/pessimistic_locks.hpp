@@ -65,11 +65,11 @@ class PessimisticLocks {
                                    [&](std::size_t i) { return std::string_view(call.room[client.rows[i]].key); });
     }
 
-    void locked(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void locked(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
         const std::size_t count = client.transaction->locking;
         const auto row = [&](std::size_t i) -> CallRow& { return call.room[client.rows[i]]; };
-        if (call.kind == CallKind::lock && !kvproto::read_locked(answer.body, count, row)) {
+        if (call.kind == CallKind::lock && !kvproto::read_locked(response.body, count, row)) {
             return self().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
         }
         call.transaction.last_locked = std::max(call.transaction.last_locked, row(count - 1).key);

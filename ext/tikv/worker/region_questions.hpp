@@ -77,7 +77,7 @@ class Questions {
     }
 
     /// Mark PD queries as completed, successfully or not, and start their backoff.
-    void answered(const Wanted& wanted) {
+    void completed(const Wanted& wanted) {
         const std::lock_guard lock(_mutex);
         const std::int64_t now = loop::now_ns();
         if (wanted.pd_leader) {

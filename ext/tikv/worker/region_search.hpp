@@ -42,31 +42,31 @@ class RegionSearch {
 
     void take_inbox() {
         const std::int64_t now = loop::now_ns();
-        const auto answers = self()._shared.inboxes[self()._number].take();
-        for (std::uint32_t index = 0; !answers.empty() && index < self()._clients.size(); ++index) {
+        const auto responses = self()._shared.inboxes[self()._number].take();
+        for (std::uint32_t index = 0; !responses.empty() && index < self()._clients.size(); ++index) {
             Client& client = self()._clients[index];
             if (client.wait != Wait::region) {
                 continue;
             }
             const std::string_view key = self().whole_key(client);
-            const auto answer =
-                std::ranges::find_if(answers, [&](const auto& one) { return one->has_no_leader_for(key); });
-            if (answer == answers.end() || self()._regions.snapshot()->locates(key)) {
+            const auto response =
+                std::ranges::find_if(responses, [&](const auto& one) { return one->has_no_leader_for(key); });
+            if (response == responses.end() || self()._regions.snapshot()->locates(key)) {
                 client.sent_ns = now;
                 self().issue(index);
                 continue;
             }
             ++client.attempts;  // makes the next pause longer
-            const std::string_view problem = (*answer)->problem;
+            const std::string_view problem = (*response)->problem;
             self().attempt_failed(client, index, "no_region",
                                   problem.empty() ? "PD knows no leader of the Region" : problem,
                                   {tikv::Proof::attempt_dead, tikv::Next::pause}, now);
         }
     }
 
-    void region_error(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void region_error(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         kvproto::RegionError error;
-        if (!kvproto::read_region_error(answer.region_error, error)) {
+        if (!kvproto::read_region_error(response.region_error, error)) {
             self().attempt_failed(client, index, "region_error", "it cannot be read",
                                   {tikv::Proof::nothing, tikv::Next::relocate}, now);
             return;

@@ -117,7 +117,7 @@ class RequestQueue {
         ++client.attempts;
         ++self()._requests;
         self()._key_sample.sent(key, *region);
-        client.wait = Wait::answer;
+        client.wait = Wait::response;
         ++client.turn;
         auto& connection = self()._links.at(client.connection);
         http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap

@@ -17,13 +17,13 @@ namespace ycsbpy::engine {
 template <class Worker>
 class RowReads {
   protected:
-    void read_done(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void read_done(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         const auto problem =
-            self().problem_of(client.op, client.stage, client.key, answer.not_found ? nullptr : &answer.value);
+            self().problem_of(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
         if (!problem.error.empty()) {
             return self().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
         }
-        if (answer.not_found && !is_absent(client.op.record)) {
+        if (response.not_found && !is_absent(client.op.record)) {
             return self().finish(client, index, Outcome::not_found, {}, {}, now);
         }
         if (client.stage == Stage::read) {
@@ -36,15 +36,15 @@ class RowReads {
                 return;
             }
         }
-        client.row = answer.value;
+        client.row = response.value;
         self().next_stage(client, index, Stage::write);
     }
 
-    void scan_done(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void scan_done(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         std::string problem;
         std::uint64_t rows = 0;
         std::string_view last;
-        const bool good = kvproto::each_pair(answer, [&](const kvproto::Pair& pair) {
+        const bool good = kvproto::each_pair(response, [&](const kvproto::Pair& pair) {
             ++rows;
             last = pair.key;
             if (pair.has_error) {

@@ -77,25 +77,25 @@ class ServedCalls {
     }
 
     /// Process the successful response to a read or a raw write.
-    void call_answered(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void on_call_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
         if (client.writes()) {
             self()._links.at(client.connection).write_succeeded(now);
             if (call.kind == CallKind::swap) {
-                const kvproto::Swapped swapped = kvproto::read_swapped(answer.body);
+                const kvproto::Swapped swapped = kvproto::read_swapped(response.body);
                 call.has_swapped = swapped.has_swapped;
                 found(call.room.front(), swapped.was_absent ? nullptr : &swapped.before);
             }
         } else if (call.kind == CallKind::scan) {
-            return scanned(client, index, answer, now);
+            return scanned(client, index, response, now);
         } else if (!client.is_part()) {
-            found(call.room.front(), answer.not_found ? nullptr : &answer.value);
-        } else if (_values.read(answer)) {
+            found(call.room.front(), response.not_found ? nullptr : &response.value);
+        } else if (_values.read(response)) {
             for (const std::uint32_t row : client.rows) {
                 found(call.room[row], _values.find(call.room[row].key));
             }
         } else {
-            return unreadable(client, index, answer, now);
+            return unreadable(client, index, response, now);
         }
         self().finish(client, index, Outcome::ok, {}, {}, now);
     }
@@ -190,11 +190,11 @@ class ServedCalls {
         row.value = row.exists ? *value : std::string_view();
     }
 
-    void unreadable(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void unreadable(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         kvproto::KeyError error;
         bool good = true;
         good = kvproto::each_pair(
-                   answer,
+                   response,
                    [&](const kvproto::Pair& pair) { good = good && kvproto::read_key_error(pair.error, error); }) &&
                good;
         const bool has_text = good && error.kind == kvproto::KeyErrorKind::abort;
@@ -218,18 +218,18 @@ class ServedCalls {
         self().next_stage(client, index, Stage::scan);
     }
 
-    void scanned(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void scanned(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
         const std::uint64_t full = call.count + page_of(call);
         bool good = true;
-        good = kvproto::each_pair(answer,
+        good = kvproto::each_pair(response,
                                   [&](const kvproto::Pair& pair) {
                                       good = good && !pair.has_error && pair.key >= call.start && pair.key < call.end;
                                       call.add({}, pair.key, pair.value, Change::none)->exists = true;
                                   }) &&
                good;
         if (!good) {
-            return unreadable(client, index, answer, now);
+            return unreadable(client, index, response, now);
         }
         if (call.count >= full) {  // the Region may have more
             call.bound = call.rows().back().key;

@@ -47,7 +47,7 @@ class ServerStream {
     /// Whether the server has sent its HTTP/2 settings.
     [[nodiscard]] bool is_ready() const noexcept { return _is_ready; }
     /// Whether the connection failed or was closed because the server did not respond.
-    [[nodiscard]] bool is_unanswered() const noexcept { return !_is_ready || _is_stalled; }
+    [[nodiscard]] bool is_unresponsive() const noexcept { return !_is_ready || _is_stalled; }
     /// How many sockets were opened so far. Each new socket must be registered with the reactor.
     [[nodiscard]] std::uint32_t sockets() const noexcept { return _sockets; }
     [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_leaving; }
@@ -169,7 +169,7 @@ class ServerStream {
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         const auto on_message = [&](http2::Bytes message) {
             if (stream.id != _stream) {
-                _unary[stream.id].answer = http2::as_text(message);
+                _unary[stream.id].response = http2::as_text(message);
             } else if (!received(http2::as_text(message))) {
                 _broken = true;
             }
@@ -247,7 +247,7 @@ class ServerStream {
 
     struct Unary {
         grpc::Call call{std::numeric_limits<std::uint32_t>::max()};
-        std::string answer;
+        std::string response;
     };
 
     [[nodiscard]] http2::hpack::Block head_of(std::string_view path) const {
@@ -262,7 +262,7 @@ class ServerStream {
         if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
             const auto unary = _unary.extract(stream.id);
             _http2.reset(stream.id, unary.mapped().call.reset_code());
-            unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().answer);
+            unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().response);
         }
     }
 

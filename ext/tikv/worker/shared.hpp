@@ -37,7 +37,7 @@ struct PdLeader {
 };
 
 /// Notifies the threads that a PD query for these key ranges has completed. The Region cache is already updated.
-struct Answered {
+struct PdQueryResult {
     std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
     std::string problem;                                 ///< why the query failed; empty on success
     std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the Region cache after PD's response
@@ -53,38 +53,38 @@ struct Answered {
 /// Queue of messages from the control plane to one thread.
 class Inbox {
   public:
-    void put(std::shared_ptr<const Answered> answered) {
+    void put(std::shared_ptr<const PdQueryResult> completed) {
         {
             const std::lock_guard lock(_mutex);
-            _answered.push_back(std::move(answered));
+            _pd_results.push_back(std::move(completed));
         }
         _waker.give();
     }
-    void put(LockAnswer answer) {
+    void put(LockResolution reply) {
         {
             const std::lock_guard lock(_mutex);
-            _lock_answers.push_back(std::move(answer));
+            _lock_resolutions.push_back(std::move(reply));
         }
         _waker.give();
     }
     void wake() const noexcept { _waker.give(); }
 
-    [[nodiscard]] std::vector<std::shared_ptr<const Answered>> take() {
+    [[nodiscard]] std::vector<std::shared_ptr<const PdQueryResult>> take() {
         _waker.take();
         const std::lock_guard lock(_mutex);
-        return std::exchange(_answered, {});
+        return std::exchange(_pd_results, {});
     }
-    [[nodiscard]] std::vector<LockAnswer> take_lock_answers() {
+    [[nodiscard]] std::vector<LockResolution> take_lock_resolutions() {
         const std::lock_guard lock(_mutex);
-        return std::exchange(_lock_answers, {});
+        return std::exchange(_lock_resolutions, {});
     }
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
   private:
     loop::Waker _waker;
     std::mutex _mutex;
-    std::vector<std::shared_ptr<const Answered>> _answered;
-    std::vector<LockAnswer> _lock_answers;
+    std::vector<std::shared_ptr<const PdQueryResult>> _pd_results;
+    std::vector<LockResolution> _lock_resolutions;
 };
 
 struct Shared final : SharedPhase {
@@ -117,13 +117,14 @@ struct Shared final : SharedPhase {
     }
 
     /// Notify all threads that these PD queries are complete. Update the Region cache with PD's response first.
-    void answer(Wanted wanted, std::string problem) {
-        questions.answered(wanted);
+    void reply(Wanted wanted, std::string problem) {
+        questions.completed(wanted);
         auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below
-        const auto answered = std::make_shared<Answered>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
-                                                         std::move(result), tikv::joined(regions.take_forgotten()));
+        const auto completed =
+            std::make_shared<PdQueryResult>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
+                                            std::move(result), tikv::joined(regions.take_forgotten()));
         for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
-            inbox.put(answered);
+            inbox.put(completed);
         }
     }
 

@@ -72,13 +72,13 @@ class UnresponsiveStores {
             connection->drain([&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
             _stores.data_received(connection->store_id(), connection->received_ns());
             const std::string_view name = connection->is_ready() ? "connection_lost" : connection->reason();
-            if (!waiting.empty() || connection->is_unanswered()) {
+            if (!waiting.empty() || connection->is_unresponsive()) {
                 const auto first_attempts = std::ranges::count_if(  // an operation is affected only once
                     waiting, [&](const auto& each) { return self()._clients[each.first].last_error.empty(); });
                 _stores.lost(connection->store_id(), connection->address(), now,
                              static_cast<std::uint64_t>(first_attempts));
             }
-            if (connection->is_unanswered()) {  // otherwise, the next connection shows whether the store is reachable
+            if (connection->is_unresponsive()) {  // otherwise, the next connection shows whether the store is reachable
                 self()._shared.questions.suspect_store(connection->store_id());
                 _stores.unreachable(connection->store_id(), now, name, connection->detail());
             }
@@ -120,7 +120,7 @@ class UnresponsiveStores {
     void look_for_new_leaders(std::int64_t now) {
         for (std::uint32_t index = 0; index < self()._clients.size(); ++index) {
             Client& client = self()._clients[index];
-            if (client.wait != Wait::answer) {
+            if (client.wait != Wait::response) {
                 continue;
             }
             auto& connection = self()._links.at(client.connection);

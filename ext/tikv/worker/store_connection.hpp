@@ -25,7 +25,7 @@
 
 namespace ycsbpy::engine {
 
-/// A BatchCommands connection to one store. It calls `store_ready` and `answered` of its `Owner`, the `Worker`. A
+/// A BatchCommands connection to one store. It calls `store_ready` and `on_response` of its `Owner`, the `Worker`. A
 /// template avoids a virtual call for each command.
 template <class Owner>
 class StoreConnection final : public ServerStream {
@@ -155,8 +155,8 @@ class StoreConnection final : public ServerStream {
     }
 
     [[nodiscard]] bool received(std::string_view message) override {
-        return _reader.read(message,
-                            [this](std::uint64_t id, const kvproto::Answer& answer) { take_answer(id, answer); });
+        return _reader.read(
+            message, [this](std::uint64_t id, const kvproto::Response& response) { dispatch_response(id, response); });
     }
 
     void released(std::uint64_t tag, http2::Sent sent) override {
@@ -172,15 +172,15 @@ class StoreConnection final : public ServerStream {
 
     void unary_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
         constexpr auto kSwap = static_cast<std::uint32_t>(kvproto::Command::raw_swap);
-        kvproto::Answer answer;
+        kvproto::Response response;
         const bool is_ok = status.code == grpc::StatusCode::ok;
-        if (is_ok ? kvproto::read_answer(kSwap, message, answer)
+        if (is_ok ? kvproto::read_response_body(kSwap, message, response)
                   : status.code == grpc::StatusCode::unimplemented && status.origin == grpc::Origin::server) {
-            return take_answer(id, answer);
+            return dispatch_response(id, response);
         }
         std::erase(_unsent, _slots[slot_of(id)].batch);
         if (const std::uint32_t client = free_slot(id); client != kNoClient) {
-            _owner.not_answered(client, is_ok ? "a response cannot be read" : status.message, status.unprocessed);
+            _owner.on_unary_failed(client, is_ok ? "a response cannot be read" : status.message, status.unprocessed);
         }
     }
 
@@ -248,9 +248,9 @@ class StoreConnection final : public ServerStream {
         return std::exchange(_slots[slot].client, kNoClient);
     }
 
-    void take_answer(std::uint64_t id, const kvproto::Answer& answer) {
+    void dispatch_response(std::uint64_t id, const kvproto::Response& response) {
         if (const std::uint32_t client = free_slot(id); client != kNoClient) {
-            _owner.answered(client, answer, received_ns());
+            _owner.on_response(client, response, received_ns());
         }
     }
 

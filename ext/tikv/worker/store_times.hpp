@@ -17,14 +17,14 @@ namespace ycsbpy::engine {
 /// because freeing and allocating them every second fragments memory.
 class StoreCounts {
   public:
-    void answered(std::uint64_t store_id, std::int64_t service_ns) {
+    void on_response(std::uint64_t store_id, std::int64_t service_ns) {
         of(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
     }
     /// Count a failed request. `waited_ns`, the wait without a response, is recorded as a lower bound of its latency.
     void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
         ++of(store_id).failed;
         if (waited_ns > 0) {
-            answered(store_id, waited_ns);
+            on_response(store_id, waited_ns);
         }
     }
 

@@ -37,13 +37,13 @@ class TimeSums {
         account.is_locked = is_locked;
     }
 
-    void answered(TimeAccount& account, const kvproto::Answer& answer, std::int64_t sent_ns, std::int64_t now) {
+    void on_response(TimeAccount& account, const kvproto::Response& response, std::int64_t sent_ns, std::int64_t now) {
         if (account.kind == TimeAccount::kNone) {
             return;
         }
-        const std::size_t type = kTypeOf[std::min<std::size_t>(answer.command, kTypeOf.size() - 1)];
-        if (answer.has_region_error || !answer.error.empty() || answer.command == 0) [[unlikely]] {
-            return failed(account, sent_ns, !answer.has_region_error && kTypes[type].name.starts_with("kv_"));
+        const std::size_t type = kTypeOf[std::min<std::size_t>(response.command, kTypeOf.size() - 1)];
+        if (response.has_region_error || !response.error.empty() || response.command == 0) [[unlikely]] {
+            return failed(account, sent_ns, !response.has_region_error && kTypes[type].name.starts_with("kv_"));
         }
         end_delay(account, sent_ns);
         Requests& requests = of(account).requests[type];
@@ -51,7 +51,7 @@ class TimeSums {
         requests.ns += between(sent_ns, now);
         // Sample one response in eight. Decoding all of them would cost a few per cent of a transaction.
         if (kTypes[type].details != 0 && (requests.count == 1 || mix64(requests.count) % 8 == 0)) {
-            add_details(requests, kTypes[type], answer.body, between(sent_ns, now));
+            add_details(requests, kTypes[type], response.body, between(sent_ns, now));
         }
     }
 

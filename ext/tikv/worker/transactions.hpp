@@ -128,11 +128,12 @@ class Transactions {
     }
 
     /// Process a transactional response that has no Region error.
-    void transaction_answered(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
-        std::string_view error = answer.error;
+    void on_transaction_response(Client& client, std::uint32_t index, const kvproto::Response& response,
+                                 std::int64_t now) {
+        std::string_view error = response.error;
         if (!client.writes() && (client.stage == Stage::scan || client.is_part())) {
             const bool good = kvproto::each_pair(
-                answer, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
+                response, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
                 return self().finish(client, index, Outcome::failed, "bad_row", "the response cannot be read", now);
             }
@@ -142,11 +143,11 @@ class Transactions {
             return;
         }
         if (client.stage == Stage::lock) {
-            self().locked(client, index, answer, now);
+            self().locked(client, index, response, now);
         } else if (!client.writes()) {
-            self().succeeded(client, index, answer, now);
+            self().succeeded(client, index, response, now);
         } else if (client.stage != Stage::commit) {
-            prewritten(client, index, kvproto::read_prewritten(answer.body), now);
+            prewritten(client, index, kvproto::read_prewritten(response.body), now);
         } else {
             end_others(*client.transaction);
             committed(client, index, now);
@@ -255,18 +256,18 @@ class Transactions {
 
     // ---- the control plane
 
-    void take_lock_answers() {
+    void take_lock_resolutions() {
         const std::int64_t now = loop::now_ns();
-        for (const LockAnswer& answer : self()._shared.inboxes[self()._number].take_lock_answers()) {
-            const std::uint32_t index = answer.ticket.client;
+        for (const LockResolution& response : self()._shared.inboxes[self()._number].take_lock_resolutions()) {
+            const std::uint32_t index = response.ticket.client;
             Client& client = self()._clients[index];
-            if (client.turn != answer.ticket.turn) {
+            if (client.turn != response.ticket.turn) {
                 continue;  // the operation has timed out
             }
             if (of(client).is_settling) {
-                settled(client, index, answer, now);
+                settled(client, index, response, now);
             } else {
-                lock_checked(client, index, answer, now);
+                lock_checked(client, index, response, now);
             }
         }
     }
@@ -516,22 +517,22 @@ class Transactions {
         self()._shared.lock_questions.ask(std::move(question));
     }
 
-    void lock_checked(Client& client, std::uint32_t index, const LockAnswer& answer, std::int64_t now) {
+    void lock_checked(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
         constexpr std::uint32_t kResolvedLocks = 13;
         constexpr std::uint32_t kCommittedLocks = 22;
-        if (answer.state == LockState::ignored || answer.state == LockState::committed) {
-            const std::uint32_t field = answer.state == LockState::ignored ? kResolvedLocks : kCommittedLocks;
+        if (response.state == LockState::ignored || response.state == LockState::committed) {
+            const std::uint32_t field = response.state == LockState::ignored ? kResolvedLocks : kCommittedLocks;
             std::string& locks = of(client).seen_locks;
             const std::size_t size = locks.size();
-            locks.resize(size + kvproto::number_field_size(field, answer.ticket.lock_ts));
-            kvproto::write_number_field(locks.data() + size, field, answer.ticket.lock_ts);
-        } else if (answer.state == LockState::alive && self().locks_out_of_order(client)) {
+            locks.resize(size + kvproto::number_field_size(field, response.ticket.lock_ts));
+            kvproto::write_number_field(locks.data() + size, field, response.ticket.lock_ts);
+        } else if (response.state == LockState::alive && self().locks_out_of_order(client)) {
             return self().finish(client, index, Outcome::failed, "deadlock",
                                  "it waited long for a lock while it held that of a later key", now);
-        } else if (answer.state == LockState::alive) {
-            return pause(client, index, std::min(answer.pause_ns, short_pause_ns(client)), now);
-        } else if (answer.state == LockState::not_found_out) {
-            client.last_detail = answer.problem;
+        } else if (response.state == LockState::alive) {
+            return pause(client, index, std::min(response.pause_ns, short_pause_ns(client)), now);
+        } else if (response.state == LockState::not_found_out) {
+            client.last_detail = response.problem;
             return pause(client, index, short_pause_ns(client), now);
         }
         client.sent_ns = now;
@@ -558,12 +559,12 @@ class Transactions {
         ask_about(client, index, std::move(question), txn.start_ts);
     }
 
-    void settled(Client& client, std::uint32_t index, const LockAnswer& answer, std::int64_t now) {
+    void settled(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
         const std::string_view error = client.last_error;
         const std::string detail = client.last_detail;
-        if (answer.state == LockState::not_found_out) {
-            self().finish(client, index, Outcome::unknown, error, detail + "; " + answer.problem, now);
-        } else if (answer.commit_ts != 0) {
+        if (response.state == LockState::not_found_out) {
+            self().finish(client, index, Outcome::unknown, error, detail + "; " + response.problem, now);
+        } else if (response.commit_ts != 0) {
             committed(client, index, now);
         } else {
             client.uncertain = false;

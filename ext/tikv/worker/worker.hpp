@@ -114,29 +114,29 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     }
 
     /// Handle a unary call that failed although its connection is still open.
-    void not_answered(std::uint32_t index, std::string_view detail, bool is_dead) {
+    void on_unary_failed(std::uint32_t index, std::string_view detail, bool is_dead) {
         attempt_failed(_clients[index], index, "call_failed", detail,
                        {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause}, loop::now_ns());
     }
 
-    void answered(std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void on_response(std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Client& client = _clients[index];
         const std::int64_t sent_ns = std::exchange(client.sent_ns, now);  // the next request is usually sent at once
-        _times.answered(client.times, answer, sent_ns, now);
-        if (answer.command == 0) {
+        _times.on_response(client.times, response, sent_ns, now);
+        if (response.command == 0) {
             attempt_failed(client, index, "not_supported", "the store does not know this command",
                            {tikv::Proof::attempt_dead, tikv::Next::give_up}, now);
-        } else if (answer.has_region_error) {
-            region_error(client, index, answer, now);
+        } else if (response.has_region_error) {
+            region_error(client, index, response, now);
         } else if (_plan.transactions.are_on) {
-            _store_counts.answered(client.store_id, now - sent_ns);
-            transaction_answered(client, index, answer, now);
-        } else if (!answer.error.empty()) {
-            const tikv::Meaning error = tikv::store_error(answer.error);
-            attempt_failed(client, index, error.name, answer.error, error.verdict, now);
+            _store_counts.on_response(client.store_id, now - sent_ns);
+            on_transaction_response(client, index, response, now);
+        } else if (!response.error.empty()) {
+            const tikv::Meaning error = tikv::store_error(response.error);
+            attempt_failed(client, index, error.name, response.error, error.verdict, now);
         } else {
-            _store_counts.answered(client.store_id, now - sent_ns);
-            succeeded(client, index, answer, now);
+            _store_counts.on_response(client.store_id, now - sent_ns);
+            succeeded(client, index, response, now);
         }
     }
 
@@ -216,7 +216,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         for (const loop::Event& event : events) {
             if (event.data.u64 == kInbox) {
                 take_inbox();
-                take_lock_answers();
+                take_lock_resolutions();
             } else if (event.data.u64 == kCalls) {
                 take_calls();
             } else if (event.data.u64 == kQueueNews) {
@@ -252,7 +252,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
         if (client.wait != Wait::parts) {
             abandon_attempt(client);
-            finish(client, index, outcome_without_answer(client), "interrupted", {}, now);
+            finish(client, index, outcome_without_response(client), "interrupted", {}, now);
         }
     }
 
@@ -265,7 +265,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             return;
         }
         explain_wait(client);
-        const bool in_flight = client.wait == Wait::answer;
+        const bool in_flight = client.wait == Wait::response;
         if (in_flight) {
             _store_counts.failed(client.store_id, now - client.sent_ns);
             ask_again(whole_key(client));  // the Region may have a new leader
@@ -278,18 +278,18 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         abandon_attempt(client);
         const std::string_view name = in_flight || client.last_error.empty() ? "timeout" : client.last_error;
         const std::string detail = in_flight || client.last_error.empty() ? std::string() : client.last_detail;
-        finish(client, index, outcome_without_answer(client), name, detail, now);
+        finish(client, index, outcome_without_response(client), name, detail, now);
     }
 
     /// Abandon the current attempt. If it was a write that may have been sent, it remains unknown whether it was
     /// applied.
     void abandon_attempt(Client& client) {
-        if (client.wait == Wait::answer && _links.at(client.connection).abandon(client.slot)) {
+        if (client.wait == Wait::response && _links.at(client.connection).abandon(client.slot)) {
             client.uncertain = client.uncertain || client.writes();
         }
     }
 
-    [[nodiscard]] static Outcome outcome_without_answer(const Client& client) noexcept {
+    [[nodiscard]] static Outcome outcome_without_response(const Client& client) noexcept {
         return client.writes() && client.uncertain ? Outcome::unknown : Outcome::failed;
     }
 
@@ -364,7 +364,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
                         tikv::Verdict verdict, std::int64_t now, std::uint64_t named_ms = 0) {
         _attempts.add(name);
         if (client.wait != Wait::region) {  // otherwise PD does not know the store
-            _store_counts.failed(client.store_id, client.wait == Wait::answer ? now - client.sent_ns : 0);
+            _store_counts.failed(client.store_id, client.wait == Wait::response ? now - client.sent_ns : 0);
         }
         _times.failed(client.times, client.sent_ns);
         client.last_error = name;
@@ -392,19 +392,19 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         set_timer(client, index, std::min(now + pause, client.deadline_ns), Wait::pause);
     }
 
-    void succeeded(Client& client, std::uint32_t index, const kvproto::Answer& answer, std::int64_t now) {
+    void succeeded(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         if (client.call != nullptr) {
-            return call_answered(client, index, answer, now);
+            return on_call_response(client, index, response, now);
         }
         if (client.is_part() && !client.writes()) {
-            return part_read(client, index, answer, now);
+            return part_read(client, index, response, now);
         }
         switch (client.stage) {
             case Stage::read:
             case Stage::read_for_update:
-                return read_done(client, index, answer, now);
+                return read_done(client, index, response, now);
             case Stage::scan:
-                return scan_done(client, index, answer, now);
+                return scan_done(client, index, response, now);
             default:  // a raw write
                 _links.at(client.connection).write_succeeded(now);
                 return finish(client, index, Outcome::ok, {}, {}, now);

@@ -94,7 +94,7 @@ def test_else_none_is_there() -> None:
 
 
 def test_a_server_that_is_not_pd_is_not_used(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.cluster.locate.ANSWERS_WITHIN_S", 0.3)
+    monkeypatch.setattr("ycsbpy.cluster.locate.RESPONSE_TIMEOUT_S", 0.3)
     with listener() as silent, grpc_server(None) as etcd:
         for address in (silent, etcd):
             found = asyncio.run(locate([], default=address))

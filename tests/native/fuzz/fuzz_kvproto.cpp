@@ -74,40 +74,40 @@ void key_error(std::string_view all, std::string_view bytes) {
     CHECK(static_cast<std::size_t>(error.kind) < kvproto::kKeyErrorNames.size());
 }
 
-std::size_t answers(std::string_view message, tikv::RegionMap& map) {
+std::size_t responses(std::string_view message, tikv::RegionMap& map) {
     kvproto::BatchReader reader;
     std::size_t seen = 0;
-    static_cast<void>(reader.read(message, [&](std::uint64_t, const kvproto::Answer& answer) {
+    static_cast<void>(reader.read(message, [&](std::uint64_t, const kvproto::Response& reply) {
         ++seen;
-        within(message, answer.region_error);
-        within(message, answer.error);
-        within(message, answer.value);
-        within(message, answer.body);
-        static_cast<void>(tikv::store_error(answer.error));
-        key_error(message, answer.error);
-        static_cast<void>(kvproto::read_prewritten(answer.body));
-        static_cast<void>(kvproto::each_pair(answer, [&](const kvproto::Pair& pair) {
+        within(message, reply.region_error);
+        within(message, reply.error);
+        within(message, reply.value);
+        within(message, reply.body);
+        static_cast<void>(tikv::store_error(reply.error));
+        key_error(message, reply.error);
+        static_cast<void>(kvproto::read_prewritten(reply.body));
+        static_cast<void>(kvproto::each_pair(reply, [&](const kvproto::Pair& pair) {
             within(message, pair.key);
             within(message, pair.value);
             key_error(message, pair.error);
         }));
-        region_error(answer.region_error, map);
+        region_error(reply.region_error, map);
     }));
     return seen;
 }
 
 /// The answer of a null store to any valid request must be valid.
 void requests(std::string_view message) {
-    const nullstore::Answers made("value");
+    const nullstore::CannedResponses made("value");
     nullstore::BatchAnswerer answerer;
     http2::Buffer out;
     std::uint64_t seen = 0;
-    if (!answerer.answer(made, message, out, seen)) {
+    if (!answerer.reply(made, message, out, seen)) {
         return;
     }
     kvproto::BatchReader reader;
     std::uint64_t read = 0;
-    if (reader.read(http2::as_text(out.view()), [&](std::uint64_t, const kvproto::Answer&) { ++read; })) {
+    if (reader.read(http2::as_text(out.view()), [&](std::uint64_t, const kvproto::Response&) { ++read; })) {
         CHECK(read == seen);
     }
 }
@@ -122,7 +122,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     tikv::RegionMap map(what, what % 4);
     switch (what % 4) {
         case 0:
-            CHECK(answers(message, map) == answers(message, map));
+            CHECK(responses(message, map) == responses(message, map));
             break;
         case 1:
             region_error(message, map);

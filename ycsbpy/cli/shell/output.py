@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result, Row
 
-__all__ = ["answer_json", "help_lines", "record_lines", "records_lines"]
+__all__ = ["format_result_json", "help_lines", "record_lines", "records_lines"]
 
 
 def record_lines(row: Row) -> list[str]:
@@ -56,25 +56,25 @@ def _name(field: str) -> str:
     return shown(field.encode(errors="backslashreplace"))
 
 
-def answer_json(command: str, table: str, key: bytes, result: Result) -> str:
+def format_result_json(command: str, table: str, key: bytes, result: Result) -> str:
     """Format one result as a line of JSON."""
-    answer: dict[str, Any] = {
+    payload: dict[str, Any] = {
         "command": command,
         "table": table,
         "key": _value(key),
         "outcome": result.outcome.name.lower(),
     }
     if result.row is not None:
-        answer["row"] = _row(result.row)
+        payload["row"] = _row(result.row)
     if result.rows is not None:
         keys = result.keys if result.keys is not None else [None] * len(result.rows)
-        answer["records"] = [
+        payload["records"] = [
             {**({} if record_key is None else {"key": _value(record_key)}), "row": _row(row)}
             for record_key, row in zip(keys, result.rows, strict=True)
         ]
     if result.error:
-        answer |= {"error": safe_text(result.error), "detail": safe_text(result.detail)}
-    line = json.dumps(answer, ensure_ascii=False)
+        payload |= {"error": safe_text(result.error), "detail": safe_text(result.detail)}
+    line = json.dumps(payload, ensure_ascii=False)
     return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in line)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Protocol
 import click
 
 from ycsbpy.cli.shell.language import Call, Help, Quit, Table, parse, quoted
-from ycsbpy.cli.shell.output import answer_json, help_lines, record_lines, records_lines
+from ycsbpy.cli.shell.output import format_result_json, help_lines, record_lines, records_lines
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import table_prefix
@@ -86,7 +86,7 @@ class Shell:
         taken = f" ({(time.perf_counter_ns() - started) / _MS:.1f} ms)" if self.width is not None else ""
         self._remember(key, result)
         if self._as_json:
-            _print([answer_json(method, self.table, key, result)])
+            _print([format_result_json(method, self.table, key, result)])
         elif result.outcome is Outcome.OK or (result.outcome is Outcome.NOT_FOUND and method != "update"):
             lines = self._lines(method, key, result)
             _print([*lines[:-1], lines[-1] + taken])

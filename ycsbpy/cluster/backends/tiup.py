@@ -318,8 +318,8 @@ class TiupBackend:
         )
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(request, timeout=CALL_S) as answer:
-                return str(answer.read().decode(errors="replace"))
+            with opener.open(request, timeout=CALL_S) as response:
+                return str(response.read().decode(errors="replace"))
         except urllib.error.HTTPError as error:
             with error:
                 text = " ".join(error.read().decode(errors="replace").split())

@@ -90,7 +90,7 @@ class Calls:
         try:
             if connection is None:
                 connection = await self._connection(connections, task)
-            answer = await work(connection, *arguments)
+            response = await work(connection, *arguments)
         except asyncio.CancelledError:
             if connection is not None:
                 connections.give_up(connection, is_lost=task not in self._begun)
@@ -109,7 +109,7 @@ class Calls:
             if task not in self._begun:  # the response came at the last moment
                 task.uncancel()
             connections.give_back(connection)
-            return answer
+            return response
         finally:
             self._begun.pop(task, None)
 
@@ -135,7 +135,7 @@ class Calls:
             async with asyncio.timeout(seconds):
                 connection = await connections.take()
                 place = connector.place_of(connection)
-                answer = await work(connection, *arguments)
+                response = await work(connection, *arguments)
             is_usable = True
         except YcsbpyError:
             is_usable = True
@@ -160,7 +160,7 @@ class Calls:
                 connections.give_back(connection)
             elif connection is not None:
                 connections.give_up(connection, is_lost=is_lost)
-        return answer
+        return response
 
     def close(self) -> None:
         if self._timer is not None:

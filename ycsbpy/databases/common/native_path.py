@@ -40,7 +40,7 @@ _KEEP, _CLOSE, _RENEW = range(3)
 class ServerAdapter(EngineAdapter):
     """Logs in for the native engine, and handles its codec's queries. Each phase has its own instance.
 
-    Engine threads call ``meaning`` and ``answer`` synchronously.
+    Engine threads call ``meaning`` and ``handle_query`` synchronously.
     """
 
     codec: str
@@ -109,7 +109,7 @@ class ServerAdapter(EngineAdapter):
         """
 
     @abstractmethod
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         """Handle a query from the codec, for example for its settings or an SQL text."""
 
     def server_of(self, wire: Wire) -> str:
@@ -135,7 +135,7 @@ class ServerAdapter(EngineAdapter):
         engine = ServerEngine(
             source,
             self.codec,
-            self._answer,
+            self._dispatch_query,
             threads=threads,
             timeout_ns=round(self.seconds * NS_PER_SECOND),
             max_message_bytes=self.max_message_bytes,
@@ -162,12 +162,12 @@ class ServerAdapter(EngineAdapter):
     def _outdated_tickets(self, ticket: bytes, message: bytes) -> Words:
         return self.connections.outdated_tickets(int(ticket), message.decode(errors="replace"))
 
-    def _answer(self, question: Sequence[bytes]) -> Words:
+    def _dispatch_query(self, question: Sequence[bytes]) -> Words:
         topic, *words = question
         if topic == b"outdated":
             return self._outdated_tickets(*words)
         if topic != b"error":
-            return self.answer(topic.decode(), words)
+            return self.handle_query(topic.decode(), words)
         code, message = (word.decode(errors="replace") for word in words)
         result, after = self.meaning(code, message), _KEEP
         if result is None:

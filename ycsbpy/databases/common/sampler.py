@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Look", "Sampler", "Seen", "name_of_sessions", "without_values"]
 
-_ANSWER_S = 3.0
-_LAST_ANSWER_S = 0.2
+_POLL_TIMEOUT_S = 3.0
+_STOP_TIMEOUT_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
 _FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
 """The number and interval of the faster initial samples, which give a short phase enough data."""
@@ -123,7 +123,7 @@ class Sampler:
             return
         try:
             if self._is_asking:
-                await asyncio.wait([task], timeout=_LAST_ANSWER_S)
+                await asyncio.wait([task], timeout=_STOP_TIMEOUT_S)
         finally:
             task.cancel()
         await asyncio.wait([task])
@@ -151,10 +151,10 @@ class Sampler:
     async def _look_in_time(self) -> Look | None:
         self._is_asking = True
         try:
-            async with asyncio.timeout(_ANSWER_S):
+            async with asyncio.timeout(_POLL_TIMEOUT_S):
                 return await self._look()
         except TimeoutError:
-            self._why_failed = f"no response within {_ANSWER_S:g} s"
+            self._why_failed = f"no response within {_POLL_TIMEOUT_S:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the run must go on
             self._why_failed = printable(one_line(error), 200)
         finally:

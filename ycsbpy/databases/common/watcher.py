@@ -60,9 +60,9 @@ EVERYTHING = "the server's settings and counters"
 Table = Mapping[str, tuple[str, float]]
 """Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
-_ANSWER_S = 3.0
+_READ_TIMEOUT_S = 3.0
 _HISTORY_S = 10.0
 _MIN_PINGS, _MAX_PINGS, _PINGS_S = 4, 20, 0.1
 _ROUND_TRIPS_OF_READING = 30
@@ -156,7 +156,7 @@ def size_text(size: object) -> str | None:
 class _TimedReading(NamedTuple):
     reading: Reading
     asked_s: float
-    answered_s: float
+    received_s: float
     machine: Mapping[str, float]
 
 
@@ -179,7 +179,7 @@ class ServerWatcher:
             self._round_trip_s = await self._fastest_ping_s()
             self._first = await self._read_with_times()
             for topic, history in self._first.reading.histories.items():
-                _, self._why_not_begun[topic] = await self._answer_to(history.begin(), _HISTORY_S)
+                _, self._why_not_begun[topic] = await self._try_request(history.begin(), _HISTORY_S)
             if self._first.reading.sampler is not None:
                 self._first.reading.sampler.start()
 
@@ -211,8 +211,8 @@ class ServerWatcher:
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
         for topic, history in first.reading.histories.items() if last.reading.samples else ():
             if not (why_not := self._why_not_begun[topic]):
-                answer, why_not = await self._answer_to(history.end(summary, counters), _HISTORY_S)
-                counters, why_not = answer or (counters, why_not)
+                result, why_not = await self._try_request(history.end(summary, counters), _HISTORY_S)
+                counters, why_not = result or (counters, why_not)
             gaps.append(why_not and f"{topic} ({why_not})")
         if (sampler := first.reading.sampler) is not None:
             counters = replace(counters, waits=sampler.result(summary))
@@ -228,7 +228,7 @@ class ServerWatcher:
         """
         times_s: list[float] = []
         with suppress(Exception):  # the reading reports why a server does not respond
-            async with asyncio.timeout(_ANSWER_S):
+            async with asyncio.timeout(_READ_TIMEOUT_S):
                 while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_MIN_PINGS - 1 :]) < _PINGS_S:
                     asked_s = monotonic()
                     await self._ping()
@@ -237,10 +237,10 @@ class ServerWatcher:
 
     async def _read_with_times(self) -> _TimedReading:
         asked_s = monotonic()
-        reading, why_not = await self._answer_to(self._read(), _ANSWER_S)
+        reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
         return _TimedReading(reading or Reading(gap=f"{EVERYTHING} ({why_not})"), asked_s, monotonic(), machine_ticks())
 
-    async def _answer_to(self, question: Awaitable[Answer], seconds: float) -> tuple[Answer | None, str]:
+    async def _try_request(self, question: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
             async with asyncio.timeout(seconds + _ROUND_TRIPS_OF_READING * self._round_trip_s):
@@ -313,7 +313,7 @@ def _has_restarted(before: Sample, after: Sample, min_elapsed_s: float, max_elap
 
 def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
     """Return the counter deltas between two readings, and a message about any server that was excluded."""
-    min_elapsed_s, max_elapsed_s = last.asked_s - first.answered_s, last.answered_s - first.asked_s
+    min_elapsed_s, max_elapsed_s = last.asked_s - first.received_s, last.received_s - first.asked_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
     for address, before in first.reading.samples.items():

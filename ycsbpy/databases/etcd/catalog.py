@@ -42,10 +42,10 @@ class EtcdCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         prefix = metadata_prefix(table)
-        answer = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
-        if answer is None:  # `check_intent` warns about the missing permission
+        response = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
+        if response is None:  # `check_intent` warns about the missing permission
             return {}
-        return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in answer.kvs}
+        return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in response.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         await self._ask(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
@@ -75,15 +75,15 @@ class EtcdCatalog(Catalog):
         return [_SPACE] if has_deleted else []
 
     async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        answers = await self._ask_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
-        pairs = (pair for answer in answers for pair in answer.range.kvs)
+        responses = await self._ask_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
+        pairs = (pair for response in responses for pair in response.range.kvs)
         return {pair.key[len(prefix) :]: from_json(pair.value) for pair in pairs}
 
     async def _ask_all(self, requests: Sequence[RequestOp]) -> list[Any]:
-        answers: list[Any] = []
+        responses: list[Any] = []
         for at in range(0, len(requests), MAX_TXN_REQUESTS):
-            answers += (await self._ask(TxnRequest(success=requests[at : at + MAX_TXN_REQUESTS]))).responses
-        return answers
+            responses += (await self._ask(TxnRequest(success=requests[at : at + MAX_TXN_REQUESTS]))).responses
+        return responses
 
 
 def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:

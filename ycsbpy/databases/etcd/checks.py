@@ -60,8 +60,8 @@ async def check_not_pd(ask: Ask, *, force: bool) -> None:
 
     PD embeds etcd and has the same default port. A load could fill PD's storage, which stops the TiKV cluster.
     """
-    answer = await ask_if_allowed(ask, RangeRequest(key=_KEY_OF_PD, keys_only=True))
-    if answer is not None and answer.kvs and not force:
+    response = await ask_if_allowed(ask, RangeRequest(key=_KEY_OF_PD, keys_only=True))
+    if response is not None and response.kvs and not force:
         raise UsageError(
             "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; name another etcd, or add --force"
         )
@@ -74,10 +74,10 @@ async def check_writable(ask: Ask, table: str, key: bytes) -> None:
     condition never runs its ``failure`` branch.
     """
     try:
-        answer = await ask_if_allowed(ask, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
+        response = await ask_if_allowed(ask, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
     except ClusterError:  # a full etcd can still delete; other errors will show in the operations
         return
-    if answer is None:
+    if response is None:
         raise _missing_right_error("readwrite", table)
 
 

@@ -39,22 +39,22 @@ _CALLS = re.compile(
     r'^grpc_server_started_total\{grpc_method="(\w+)",grpc_service="etcdserverpb.KV".* (\S+)$', re.MULTILINE
 )
 _IDENTITY = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
-_ANSWER_S = 2.0
+_HTTP_TIMEOUT_S = 2.0
 _MAX_RESPONSE_BYTES = 16 << 20
 _VERSION = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _LOG_BYTES = "etcd_disk_wal_write_bytes_total"
 _FIRST_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
 """Even with ``--unsafe-no-fsync``, a member syncs twice when it creates its WAL, and once for each new segment."""
 _FEW_WRITES = 4
-_ANSWERS_DURING_SYNC = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
+_EARLY_ACK_VERSIONS = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 """Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has
 finished (etcd issue 14370)."""
 
 
 async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Awaitable[Any]]) -> Reading:
-    answers = await asyncio.gather(*(asyncio.to_thread(_metrics, member) for member in members))
+    responses = await asyncio.gather(*(asyncio.to_thread(_metrics, member) for member in members))
     samples, found, gap, silent = {}, [], "", ""
-    for member, metrics in zip(members, answers, strict=True):
+    for member, metrics in zip(members, responses, strict=True):
         if isinstance(metrics, str):
             gap, silent = f"the counters of {member.address} (/metrics: {metrics})", member.address
             continue
@@ -89,7 +89,7 @@ def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
     if syncs == {False}:
         return replace(setup, syncs=False, write_settings={"unsafe-no-fsync": "true"})
     version = voters[0].get("server_version", "")
-    if len(voters) == 1 and _ANSWERS_DURING_SYNC.match(version):
+    if len(voters) == 1 and _EARLY_ACK_VERSIONS.match(version):
         return replace(setup, write_settings={"version": version})
     return replace(setup, syncs=True) if syncs == {True} else setup
 
@@ -108,16 +108,16 @@ def _syncs(metrics: Mapping[str, str]) -> bool | None:
 
 def _metrics(member: EtcdConnector) -> dict[str, str] | str:
     """Fetch a member's metrics, or return the reason for the failure. Proxies and redirects are ignored."""
-    connection = HTTPConnection(member.host, member.port, timeout=_ANSWER_S)
+    connection = HTTPConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S)
     if member.tls is not None:
-        connection = HTTPSConnection(member.host, member.port, timeout=_ANSWER_S, context=member.tls)
+        connection = HTTPSConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S, context=member.tls)
     try:
         with closing(connection):
             connection.request("GET", "/metrics")
-            with connection.getresponse() as answer:
-                if answer.status != HTTPStatus.OK:
-                    return f"status {answer.status}"
-                text = answer.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
+            with connection.getresponse() as response:
+                if response.status != HTTPStatus.OK:
+                    return f"status {response.status}"
+                text = response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except HTTPException:
         return "no valid HTTP"
     except OSError as error:

@@ -111,20 +111,20 @@ class EtcdDriver(Driver):
             return Result(Outcome.OK, rows=[])
         first, end = table_range(table, start_key)
         request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._serializable)
-        answer = await self._calls.run(self.members, READS, Channel.call, request)
-        if isinstance(answer, Result):
-            return answer
+        response = await self._calls.run(self.members, READS, Channel.call, request)
+        if isinstance(response, Result):
+            return response
         rows = []
-        for pair in answer.kvs:
+        for pair in response.kvs:
             if (found := from_json(pair.value)) is None:
                 return NO_RECORD
             rows.append(self._fields.row(found, fields))
-        return Result(Outcome.OK, rows=rows, keys=[pair.key[len(end) :] for pair in answer.kvs])
+        return Result(Outcome.OK, rows=rows, keys=[pair.key[len(end) :] for pair in response.kvs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         request = PutRequest(key=record_key(table, key), value=to_json(values))
-        answer = await self._calls.run(self.members, WRITES, Channel.call, request)
-        return answer if isinstance(answer, Result) else DONE
+        response = await self._calls.run(self.members, WRITES, Channel.call, request)
+        return response if isinstance(response, Result) else DONE
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
@@ -132,25 +132,25 @@ class EtcdDriver(Driver):
         if isinstance(value, Result):
             return value
         request = PutRequest(key=key, value=value, ignore_lease=True)
-        answer = await self._calls.run(self.members, WRITES, Channel.call, request)
-        if not isinstance(answer, Result):
+        response = await self._calls.run(self.members, WRITES, Channel.call, request)
+        if not isinstance(response, Result):
             return DONE
-        return MISSING if answer.detail == NO_SUCH_KEY else answer
+        return MISSING if response.detail == NO_SUCH_KEY else response
 
     async def delete(self, table: str, key: bytes) -> Result:
-        (answer,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
-        return _result_of_delete(answer)
+        (response,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
+        return _result_of_delete(response)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         requests = [RangeRequest(key=record_key(table, row.key), serializable=self._serializable) for row in rows]
-        answers = await self._send(READS, requests)
-        return [self._read(answer, row.fields) for row, answer in zip(rows, answers, strict=True)]
+        responses = await self._send(READS, requests)
+        return [self._read(response, row.fields) for row, response in zip(rows, responses, strict=True)]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
         requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
-        answers = dict(zip(last, await self._send(WRITES, requests), strict=True))
-        return [answer if isinstance(answer := answers[row.key], Result) else DONE for row in rows]
+        responses = dict(zip(last, await self._send(WRITES, requests), strict=True))
+        return [response if isinstance(response := responses[row.key], Result) else DONE for row in rows]
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         changes: dict[bytes, dict[str, bytes]] = {}
@@ -160,13 +160,13 @@ class EtcdDriver(Driver):
         return [results[record_key(table, row.key)] for row in rows]
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        answers = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
-        return [_result_of_delete(answer) for answer in answers]
+        responses = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
+        return [_result_of_delete(response) for response in responses]
 
-    def _read(self, answer: Any, fields: Sequence[str] | None) -> Result:
-        if isinstance(answer, Result):
-            return answer
-        return self._fields.result(from_json(answer.kvs[0].value), fields) if answer.kvs else MISSING
+    def _read(self, response: Any, fields: Sequence[str] | None) -> Result:
+        if isinstance(response, Result):
+            return response
+        return self._fields.result(from_json(response.kvs[0].value), fields) if response.kvs else MISSING
 
     async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         results, writes = {}, {}
@@ -176,26 +176,26 @@ class EtcdDriver(Driver):
                 results[key] = value
             else:
                 writes[key] = _put_unless_missing(key, value)
-        for key, answer in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
-            if isinstance(answer, Result):
-                results[key] = answer
+        for key, response in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
+            if isinstance(response, Result):
+                results[key] = response
             else:
-                results[key] = MISSING if answer.succeeded else DONE
+                results[key] = MISSING if response.succeeded else DONE
         return results
 
     async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
         """Send requests, grouped into transactions. Return a response or a failure ``Result`` for each request."""
         if len(requests) == 1:
             return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
-        answers = []
+        responses = []
         for part in in_parts(requests):
             request = TxnRequest(success=[RequestOp(**{_NAMES[type(each)]: each}) for each in part])  # type: ignore[arg-type]
-            answer = await self._calls.run(self.members, if_lost, Channel.call, request)
-            if isinstance(answer, Result):
-                answers += [answer] * len(part)
+            response = await self._calls.run(self.members, if_lost, Channel.call, request)
+            if isinstance(response, Result):
+                responses += [response] * len(part)
             else:
-                answers += [getattr(each, each.WhichOneof("response")) for each in answer.responses]
-        return answers
+                responses += [getattr(each, each.WhichOneof("response")) for each in response.responses]
+        return responses
 
     async def ask(self, request: object) -> Any:
         return await self._calls.ask(self.members, Channel.call, request)
@@ -218,7 +218,7 @@ def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 
 
-def _result_of_delete(answer: Any) -> Result:
-    if isinstance(answer, Result):
-        return answer
-    return DONE if answer.deleted else MISSING
+def _result_of_delete(response: Any) -> Result:
+    if isinstance(response, Result):
+        return response
+    return DONE if response.deleted else MISSING

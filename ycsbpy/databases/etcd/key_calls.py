@@ -54,7 +54,7 @@ class _Lease(NamedTuple):
     shared_until: float
 
 
-class _ReadAnswer(NamedTuple):
+class _ReadResponse(NamedTuple):
     """The response to a read. ``stored`` maps each key to etcd's ``KeyValue``, in response order."""
 
     revision: int
@@ -74,15 +74,17 @@ class _Table:
 
     async def call(self, if_lost: Outcome, request: object) -> Any:
         """Send one request and return the response. Raises ``AccessError``."""
-        answer = await self._calls.run(self._members, if_lost, Channel.call, request)
-        if not isinstance(answer, Result):
-            return answer
-        if answer.detail == _COMPACTED:  # another attempt gets a new snapshot
-            raise AccessError(Outcome.FAILED, WRITE_CONFLICT, answer.detail)
-        advice = _ADVICE.get(answer.detail)
-        raise AccessError(answer.outcome, answer.error, f"{answer.detail}; {advice}" if advice else answer.detail)
+        response = await self._calls.run(self._members, if_lost, Channel.call, request)
+        if not isinstance(response, Result):
+            return response
+        if response.detail == _COMPACTED:  # another attempt gets a new snapshot
+            raise AccessError(Outcome.FAILED, WRITE_CONFLICT, response.detail)
+        advice = _ADVICE.get(response.detail)
+        raise AccessError(
+            response.outcome, response.error, f"{response.detail}; {advice}" if advice else response.detail
+        )
 
-    async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _ReadAnswer:
+    async def read(self, keys: Sequence[bytes], revision: int, *, may_be_stale: bool = False) -> _ReadResponse:
         """Read all keys at the same revision, even if that takes several requests."""
         stored: dict[bytes, Any] = {}
         for first in range(0, len(keys), MAX_TXN_REQUESTS):
@@ -91,18 +93,18 @@ class _Table:
                 for key in keys[first : first + MAX_TXN_REQUESTS]
             ]
             if len(requests) == 1:
-                answer = await self.call(READS, requests[0])
-                stored |= self._by_key(answer.kvs)
+                response = await self.call(READS, requests[0])
+                stored |= self._by_key(response.kvs)
             else:
-                answer = await self.call(READS, TxnRequest(success=[RequestOp(range=each) for each in requests]))
-                stored |= self._by_key(pair for each in answer.responses for pair in each.range.kvs)
-            revision = revision or answer.header.revision
-        return _ReadAnswer(revision, stored)
+                response = await self.call(READS, TxnRequest(success=[RequestOp(range=each) for each in requests]))
+                stored |= self._by_key(pair for each in response.responses for pair in each.range.kvs)
+            revision = revision or response.header.revision
+        return _ReadResponse(revision, stored)
 
-    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, **options: Any) -> _ReadAnswer:
+    async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, **options: Any) -> _ReadResponse:
         """Read up to ``count`` keys of a range. ``options`` are further fields of the ``RangeRequest``."""
         if count <= 0 or (end and start >= end):  # to etcd, 0 means no limit
-            return _ReadAnswer(options.get("revision", 0), {})
+            return _ReadResponse(options.get("revision", 0), {})
         request = RangeRequest(
             key=self.prefix + start,
             range_end=self.prefix + end if end else self._end,
@@ -110,8 +112,8 @@ class _Table:
             sort_order=RangeRequest.DESCEND if reverse else RangeRequest.NONE,
             **options,
         )
-        answer = await self.call(READS, request)
-        return _ReadAnswer(request.revision or answer.header.revision, self._by_key(answer.kvs))
+        response = await self.call(READS, request)
+        return _ReadResponse(request.revision or response.header.revision, self._by_key(response.kvs))
 
     def write(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
         """Build a put request, or a delete request if ``value`` is ``None``."""
@@ -183,10 +185,10 @@ class EtcdAccess(AutoCommit):
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
         write = table.write(key, value, await self._lease(ttl))
         read = RequestOp(range=RangeRequest(key=table.prefix + key))
-        answer = await table.call(WRITES, TxnRequest(compare=[condition], success=[write], failure=[read]))
-        if answer.succeeded:
+        response = await table.call(WRITES, TxnRequest(compare=[condition], success=[write], failure=[read]))
+        if response.succeeded:
             return True, expected
-        return False, next((pair.value for pair in answer.responses[0].range.kvs), None)
+        return False, next((pair.value for pair in response.responses[0].range.kvs), None)
 
     async def _write(self, writes: Sequence[RequestOp]) -> None:
         """Send writes in one transaction. In raw mode, a large batch may be split into several transactions."""
@@ -222,7 +224,7 @@ class _Transaction(BufferedTransaction):
         self._written_at: dict[bytes, int] = {}
         """The revision of each key that was read; 0 for an absent one."""
 
-    async def _in_snapshot(self, read: Callable[[int], Awaitable[_ReadAnswer]]) -> dict[bytes, bytes]:
+    async def _in_snapshot(self, read: Callable[[int], Awaitable[_ReadResponse]]) -> dict[bytes, bytes]:
         """Call ``read`` with the snapshot's revision. The first read determines the revision, so other reads wait."""
         found = None
         async with self._first_read:
@@ -239,7 +241,7 @@ class _Transaction(BufferedTransaction):
         return values
 
     async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
-        def scan(revision: int) -> Awaitable[_ReadAnswer]:
+        def scan(revision: int) -> Awaitable[_ReadResponse]:
             return self._table.scan(start, end, count, reverse=reverse, keys_only=keys_only, revision=revision)
 
         return list((await self._in_snapshot(scan)).items())

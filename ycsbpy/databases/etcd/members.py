@@ -122,13 +122,13 @@ class Channel:
     async def log_in(self) -> None:
         """Get a new token. If authentication is disabled, continue without one, as etcd's own client does."""
         try:
-            answer = await self._methods[etcdpb.AuthenticateRequest](self.member.login)
+            response = await self._methods[etcdpb.AuthenticateRequest](self.member.login)
         except grpc.aio.AioRpcError as error:
             if error.details() != _NO_USERS:
                 raise
             self._token = None
         else:
-            self._token = (("token", answer.token),)
+            self._token = (("token", response.token),)
 
 
 class EtcdConnector(Connector[Channel]):
@@ -231,9 +231,9 @@ class MemberConnections(Connections[Channel]):
 
     async def open(self) -> None:
         """Connect to all members. Raises ``ClusterError`` if none responds."""
-        answers = await asyncio.gather(*(member.take() for member in self._members.values()), return_exceptions=True)
-        errors = [answer for answer in answers if isinstance(answer, BaseException)]
-        if len(errors) == len(answers):
+        results = await asyncio.gather(*(member.take() for member in self._members.values()), return_exceptions=True)
+        errors = [response for response in results if isinstance(response, BaseException)]
+        if len(errors) == len(results):
             raise errors[0]
 
     def take_idle(self) -> Channel | None:

@@ -76,6 +76,6 @@ class EtcdAdapter(ServerAdapter):
         """Convert a gRPC error to a result. ``code`` holds the status name and the message, because both matter."""
         return status_result(grpc.StatusCode[code.partition(" ")[0]], message)
 
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         prefix, end = table_range(self.table, b"")
         return prefix, end, self._serializable, MAX_TXN_REQUESTS, MAX_TXN_BYTES, NO_SUCH_KEY

@@ -63,10 +63,10 @@ class MongoLeftover(Leftover):
     async def _is_gone(self, session: Mapping[str, Any]) -> bool:
         pipeline = [{"$currentOp": {"allUsers": False}}, {"$match": {"lsid.id": session["id"]}}, {"$limit": 1}]
         try:
-            answer = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
+            response = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
         except OperationFailure:  # a router restricts $currentOp to some users, but has accepted the kill
             return True
-        return not answer["cursor"]["firstBatch"]
+        return not response["cursor"]["firstBatch"]
 
     async def _find_server(self) -> None:
         """Raise ``ConnectionRefusedError`` if all servers are gone. PyMongo would wait for one."""

@@ -128,9 +128,9 @@ def empty_write(table: str, copies: object) -> Document:
     return {"update": table, "updates": [nothing], "writeConcern": {"w": copies, "wtimeout": 1}}
 
 
-def check_write_concern(copies: object, answer: Document) -> None:
+def check_write_concern(copies: object, response: Document) -> None:
     """Raise ``UsageError`` if the response to ``empty_write`` shows that the replica set can never satisfy ``w``."""
-    if reason := _IMPOSSIBLE_CONCERNS.get(answer.get("writeConcernError", {}).get("code")):
+    if reason := _IMPOSSIBLE_CONCERNS.get(response.get("writeConcernError", {}).get("code")):
         raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
 
 

@@ -113,9 +113,9 @@ def _home(client: AsyncMongoClient[Document], name: str) -> Home:
     return Home(name, database, database.with_options(read_preference=ReadPreference.PRIMARY, read_concern=LATEST))
 
 
-def documents_of(answer: Document) -> list[Document]:
+def documents_of(response: Document) -> list[Document]:
     """Return the documents in the first batch of a cursor response."""
-    return list(answer.get("cursor", {}).get("firstBatch", ()))
+    return list(response.get("cursor", {}).get("firstBatch", ()))
 
 
 def privileges_of(connection_status: Document) -> list[Document]:

@@ -219,10 +219,10 @@ class MongoDriver(Driver):
             command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
-        answer = await self._calls.run(self._sessions, READS, self._read_command, table, command)
-        if isinstance(answer, Result):
-            return answer
-        documents = answer["cursor"]["firstBatch"]
+        response = await self._calls.run(self._sessions, READS, self._read_command, table, command)
+        if isinstance(response, Result):
+            return response
+        documents = response["cursor"]["firstBatch"]
         return self._fields.result(fields_of(documents[0]), fields) if documents else MISSING
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
@@ -317,17 +317,17 @@ class MongoDriver(Driver):
     async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
         """Send one write command. Return each statement's result and the number of matched records."""
         command = {kind: table, _STATEMENTS[kind]: list(statements.values()), "ordered": False, **self._write_concern}
-        answer = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
-        if isinstance(answer, Result):
-            return dict.fromkeys(statements, answer), 0
+        response = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
+        if isinstance(response, Result):
+            return dict.fromkeys(statements, response), 0
         result = DONE
-        if "writeConcernError" in answer:  # the primary has the write, but can still lose it
-            result = failure(answer["writeConcernError"])._replace(outcome=Outcome.UNKNOWN)
+        if "writeConcernError" in response:  # the primary has the write, but can still lose it
+            result = failure(response["writeConcernError"])._replace(outcome=Outcome.UNKNOWN)
         results = dict.fromkeys(statements, result)
-        if "writeErrors" in answer:
+        if "writeErrors" in response:
             names = list(statements)
-            results |= {names[error["index"]]: failure(error) for error in answer["writeErrors"]}
-        return results, answer["n"]
+            results |= {names[error["index"]]: failure(error) for error in response["writeErrors"]}
+        return results, response["n"]
 
     async def _find(
         self, table: str, condition: Document, fields: Sequence[str] | None, count: int, **options: Any

@@ -72,15 +72,15 @@ async def log_in(wire: Wire, user: User, hello: Document) -> None:
 
 async def _converse(wire: Wire, user: User, scram: Any) -> None:
     start = {"saslStart": 1, "mechanism": scram.mechanism_name, "options": {"skipEmptyExchange": True}}
-    answer = await _command(wire, user.database, {**start, "payload": scram.get_client_first().encode()})
-    scram.set_server_first(answer["payload"].decode())
+    response = await _command(wire, user.database, {**start, "payload": scram.get_client_first().encode()})
+    scram.set_server_first(response["payload"].decode())
     proof = await asyncio.to_thread(scram.get_client_final)  # it takes milliseconds
-    further = {"saslContinue": 1, "conversationId": answer["conversationId"]}
-    answer = await _command(wire, user.database, {**further, "payload": proof.encode()})
-    scram.set_server_final(answer["payload"].decode())
-    if not answer["done"]:  # before MongoDB 4.4
-        answer = await _command(wire, user.database, {**further, "payload": b""})
-    if not answer["done"]:
+    further = {"saslContinue": 1, "conversationId": response["conversationId"]}
+    response = await _command(wire, user.database, {**further, "payload": proof.encode()})
+    scram.set_server_final(response["payload"].decode())
+    if not response["done"]:  # before MongoDB 4.4
+        response = await _command(wire, user.database, {**further, "payload": b""})
+    if not response["done"]:
         raise ConnectionError("the login does not end")
 
 
@@ -90,9 +90,9 @@ async def _command(wire: Wire, database: str, command: Document) -> Document:
     length, _, *rest = _HEAD.unpack(await wire.receive(_HEAD.size))
     if rest != [1, _OP_MSG, 0, 0]:
         raise ConnectionError("it speaks another protocol")
-    answer: Document = bson.decode(await wire.receive(length - _HEAD.size))
-    if answer.get("code") == _AUTHENTICATION_FAILED:
-        raise PermissionError(answer.get("errmsg"))
-    if not answer.get("ok"):
-        raise ConnectionError(answer.get("errmsg", "it refuses the login"))
-    return answer
+    response: Document = bson.decode(await wire.receive(length - _HEAD.size))
+    if response.get("code") == _AUTHENTICATION_FAILED:
+        raise PermissionError(response.get("errmsg"))
+    if not response.get("ok"):
+        raise ConnectionError(response.get("errmsg", "it refuses the login"))
+    return response

@@ -166,7 +166,7 @@ class MongoAdapter(ServerAdapter):
         result = failure(error)
         return result._replace(outcome=Outcome.UNKNOWN) if kind == "concern" else result
 
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         raise ValueError(f"the codec has no question about {topic}")
 
 

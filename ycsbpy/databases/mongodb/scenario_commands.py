@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.sessions import Document
 
-__all__ = ["Command", "Effect", "command_of", "error_in_answer", "error_of"]
+__all__ = ["Command", "Effect", "command_of", "error_in_response", "error_of"]
 
 
 class Effect(Enum):
@@ -176,20 +176,20 @@ def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool
     return StatementError(outcome, result.error, result.detail, is_script_error=is_script_error)
 
 
-def error_in_answer(command: Command, answer: Document, *, in_transaction: bool) -> StatementError | None:
+def error_in_response(command: Command, response: Document, *, in_transaction: bool) -> StatementError | None:
     """Return an exception for a write error or write concern error in a response, or ``None``.
 
     MongoDB responds with ``ok: 1`` even if single statements failed, or too few members acknowledged the write.
     """
-    if errors := answer.get("writeErrors"):
+    if errors := response.get("writeErrors"):
         error = error_of(command, errors[0], in_transaction=in_transaction)
         others = (error_of(command, other, in_transaction=False) for other in errors[1:])
-        if in_transaction or not (answer.get("n") or any(other.may_have_written for other in others)):
+        if in_transaction or not (response.get("n") or any(other.may_have_written for other in others)):
             return error
         return StatementError(
             Outcome.UNKNOWN, error.result.error, error.result.detail, is_script_error=error.is_script_error
         )
-    if "writeConcernError" in answer:
-        result = failure(answer["writeConcernError"])
+    if "writeConcernError" in response:
+        result = failure(response["writeConcernError"])
         return StatementError(Outcome.UNKNOWN, result.error, result.detail)
     return None

@@ -24,7 +24,7 @@ from ycsbpy.databases.common.calls import READS, WRITES, Calls
 from ycsbpy.databases.common.connections import Connections, one_line
 from ycsbpy.databases.mongodb.checks import check_isolation
 from ycsbpy.databases.mongodb.merged_inserts import MergedInserts
-from ycsbpy.databases.mongodb.scenario_commands import Command, Effect, command_of, error_in_answer, error_of
+from ycsbpy.databases.mongodb.scenario_commands import Command, Effect, command_of, error_in_response, error_of
 from ycsbpy.databases.mongodb.sessions import failure, refusal
 from ycsbpy.drivers.access import refusal as access_refusal
 from ycsbpy.drivers.own_tables import GUARD, ScriptRefusedError
@@ -132,7 +132,7 @@ class _MongoSession(Session):
             return self._execute(command)
         caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
         if self._merged.add(command, (caller.f_code.co_filename, caller.f_lineno)):
-            return _as_answer({"n": len(command.document["documents"]), "ok": 1.0})
+            return _immediate_response({"n": len(command.document["documents"]), "ok": 1.0})
         return self._flush_and_execute(command)
 
     def merge_inserts(self) -> None:
@@ -180,9 +180,9 @@ class _MongoSession(Session):
 
     async def _send(self, command: Command) -> Document:
         may_commit = command.effect is not Effect.READS and not self.is_transaction
-        answer: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._exchange)
+        response: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._exchange)
         self._has_committed |= may_commit
-        return answer
+        return response
 
     async def _send_and_count(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
         """Run ``work`` on a connection, and record its duration in the command's statistics.
@@ -191,13 +191,13 @@ class _MongoSession(Session):
         """
         counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
         try:
-            answer = await self._sessions.calls.run(self._connections, if_lost, work, command, counts)
-            if isinstance(answer, Result):
-                raise StatementError(answer.outcome, answer.error, answer.detail)
-            if isinstance(answer, StatementError):
-                raise answer
+            response = await self._sessions.calls.run(self._connections, if_lost, work, command, counts)
+            if isinstance(response, Result):
+                raise StatementError(response.outcome, response.error, response.detail)
+            if isinstance(response, StatementError):
+                raise response
             has_failed = False
-            return answer
+            return response
         finally:
             counts.record_call(monotonic_ns() - began_ns, has_failed)
 
@@ -211,7 +211,7 @@ class _MongoSession(Session):
             if command.has_cursor:
                 return await _all_documents(database, document, source, session, counts)
             options = database.codec_options
-            answer: Document = await database.command(
+            response: Document = await database.command(
                 document, read_preference=source, codec_options=options, session=session
             )
         except OperationFailure as error:
@@ -222,12 +222,12 @@ class _MongoSession(Session):
         except (InvalidDocument, InvalidName, OverflowError, TypeError, ValueError) as error:
             return StatementError(Outcome.FAILED, "bad_document", one_line(error)[:200], is_script_error=True)
         for field in ("$clusterTime", "operationTime"):
-            answer.pop(field, None)
-        if problem := error_in_answer(command, answer, in_transaction=self.is_transaction):
+            response.pop(field, None)
+        if problem := error_in_response(command, response, in_transaction=self.is_transaction):
             return problem
         if command.effect is Effect.WRITES:
             counts.bytes_written += len(bson.encode(command.document, codec_options=options))
-        return answer
+        return response
 
     def _database_of(self, command: Command) -> AsyncDatabase[Document]:
         usual = self._sessions.database
@@ -393,8 +393,8 @@ async def _all_documents(
     return {"cursor": {"firstBatch": documents, "id": 0}, "ok": 1.0}
 
 
-async def _as_answer(answer: Document) -> Document:
-    return answer
+async def _immediate_response(response: Document) -> Document:
+    return response
 
 
 def _ids_of(insert: Command) -> list[object]:

@@ -88,10 +88,10 @@ def _names_in(document: object) -> Document:
     return {"$map": {"input": fields, "in": "$$this.k"}}
 
 
-def _seen_in(answer: Document, *, waits_for_replicas: bool) -> list[Seen]:
+def _seen_in(response: Document, *, waits_for_replicas: bool) -> list[Seen]:
     """Parse the response to ``sample_command`` into session counts by activity."""
     seen = []
-    for group in answer["cursor"]["firstBatch"]:
+    for group in response["cursor"]["firstBatch"]:
         fields = group["_id"]
         database, _, collection = fields.get("ns", "").partition(".")
         name = _BY_OPERATION.get(fields.get("op"), fields.get("name") or "")

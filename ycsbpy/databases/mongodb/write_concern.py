@@ -97,9 +97,9 @@ def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
 
 async def _default_concern(ask: Ask) -> Document:
     """Fetch the server's default write concern. The result is empty if the server does not report one."""
-    answer = await ask({"getDefaultRWConcern": 1})
-    implied = {"w": 1} if "defaultWriteConcernSource" in answer else {}  # since 5.0, no other setting has a default
-    return dict(answer.get("defaultWriteConcern", implied))
+    response = await ask({"getDefaultRWConcern": 1})
+    implied = {"w": 1} if "defaultWriteConcernSource" in response else {}  # since 5.0, no other setting has a default
+    return dict(response.get("defaultWriteConcern", implied))
 
 
 def _settings(concern: Document) -> dict[str, str]:

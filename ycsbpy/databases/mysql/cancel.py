@@ -46,13 +46,13 @@ class SessionName(NamedTuple):
     """The ids of the cluster's nodes at login. TiDB only."""
 
 
-def session_name(answer: str, announced: int) -> SessionName | None:
+def session_name(response: str, announced: int) -> SessionName | None:
     """Parse the result of ``WHO_AM_I``, or return ``None`` behind a proxy.
 
     ``announced`` is the connection id from the server's greeting. A proxy makes up its own id, and may later give the
     server session to other clients.
     """
-    own, _, in_cluster = answer.partition("\n")
+    own, _, in_cluster = response.partition("\n")
     words = own.split(" ", 2)
     if len(words) < 3 or not words[0].isdecimal() or int(words[0]) % 2**32 != announced:
         return None

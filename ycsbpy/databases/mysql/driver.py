@@ -419,8 +419,8 @@ class _Mysql(Dialect):
 
 
 async def _name_session(connection: MysqlConnection, who_am_i: str) -> None:
-    for (answer,) in await query_texts(connection, who_am_i):
-        connection.session = session_name(str(answer), connection.library.thread_id())
+    for (identity,) in await query_texts(connection, who_am_i):
+        connection.session = session_name(str(identity), connection.library.thread_id())
 
 
 async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:

@@ -302,8 +302,8 @@ class Postgres(Dialect):
         return f"the server accepts at most {self.statement_bytes:,} per statement; lower fieldcount or fieldlength"
 
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
-        ((answer,),) = await connection.rows(_MAY_CREATE, [self.folded(table.schema)])
-        return answer is not False
+        ((response,),) = await connection.rows(_MAY_CREATE, [self.folded(table.schema)])
+        return response is not False
 
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         value_type = f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
@@ -367,17 +367,17 @@ class PostgresAdapter(SqlAdapter):
         super().__init__(driver)
         self._is_check = reads_the_leader()  # the engine's threads and logins run in other contexts
 
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         """Handle a request from the native engine.
 
         Verification reads are routed to the primary as in ``_for_primary``, but in a subquery, because the engine
         requires them to begin with SELECT.
         """
-        answer = super().answer(topic, words)
+        response = super().handle_query(topic, words)
         if self._is_check and topic in ("read", "read_many"):
-            (query,) = answer
+            (query,) = response
             return (f"SELECT * FROM ({_NAMES_CATALOG}{query!s}) AS found",)  # noqa: S608  it is our own statement
-        return answer
+        return response
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         settings = self._dialect.settings

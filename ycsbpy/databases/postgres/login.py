@@ -117,10 +117,10 @@ class Handshake:
 
     async def _ask_for_tls(self) -> None:
         await self._channel.send(struct.pack(">II", 8, _WANTS_TLS))
-        answer = await self._channel.receive(1)
-        if answer == b"N":
+        response = await self._channel.receive(1)
+        if response == b"N":
             raise NoTlsError
-        if answer != b"S":  # the text of an error is not shown, because anybody could have sent it
+        if response != b"S":  # the text of an error is not shown, because anybody could have sent it
             raise ConnectionError("it responded to the TLS request with an error, or in another protocol")
 
     def _check(self, request: Request) -> None:

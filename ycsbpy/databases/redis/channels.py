@@ -80,7 +80,7 @@ class _Channels(Connector[RedisChannel]):
         connection.close()
 
     def retire(self, connection: RedisChannel) -> None:
-        connection.close_when_answered()
+        connection.close_when_idle()
 
     def is_open(self, connection: RedisChannel) -> bool:
         return connection.is_open

@@ -71,7 +71,7 @@ class Connection(asyncio.Protocol):
             if not (reply := self._waiting.popleft()).done():
                 reply.set_exception(ConnectionError(reason))
 
-    def close_when_answered(self) -> None:
+    def close_when_idle(self) -> None:
         asyncio.gather(*self._waiting, return_exceptions=True).add_done_callback(lambda _: self.abort())
 
     def _send(self) -> None:
@@ -145,7 +145,7 @@ class RedisConnector(Connector[Connection]):
         connection.abort()
 
     def retire(self, connection: Connection) -> None:
-        connection.close_when_answered()
+        connection.close_when_idle()
 
     def is_open(self, connection: Connection) -> bool:
         return connection.is_open

@@ -43,7 +43,7 @@ class _Syncs(NamedTuple):
     gap: str = ""
 
 
-class _Answers(NamedTuple):
+class _MasterReplies(NamedTuple):
     """One master's replies to ``INFO`` and ``CONFIG GET``. Both are empty if the master did not respond."""
 
     info: Mapping[str, str]
@@ -62,9 +62,9 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
     if not has_info:  # twemproxy would close the metadata connection
         return Reading(gap=f"{EVERYTHING} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
-    answers = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
+    replies = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
     samples, silent = {}, ""
-    for master, (info, _) in zip(masters, answers, strict=True):
+    for master, (info, _) in zip(masters, replies, strict=True):
         address = master.connector.place.removeprefix("redis at ")
         if info:
             samples[address] = Sample(_counters(info), identity=info.get("run_id", ""))
@@ -74,41 +74,41 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
     if silent:  # the settings of the other masters say nothing about this one
         gap = f"the counters of {silent} (no response to INFO)"
         return Reading(samples, gap=gap, requests_per_record=requests, unresponsive_server=silent)
-    syncs = _syncs_of_all([_syncs(*answer) for answer in answers])
+    syncs = _syncs_of_all([_syncs(*reply) for reply in replies])
     setup = Setup(
         syncs.waits,
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
-        settings=_merge_settings(_other_settings(*answer) for answer in answers),
-        layout=_layout(router, answers[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
+        settings=_merge_settings(_other_settings(*reply) for reply in replies),
+        layout=_layout(router, replies[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
     )
-    if "MemoryDB" in answers[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
+    if "MemoryDB" in replies[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
         setup = Setup(settings=setup.settings, layout=setup.layout)
     return Reading(samples, setup, syncs.gap, requests_per_record=requests)
 
 
-async def _read_in_time(router: Router, server: Server) -> _Answers:
+async def _read_in_time(router: Router, server: Server) -> _MasterReplies:
     """Read one master's info and settings. With several masters, a timeout keeps a hung one from blocking the rest."""
     try:
         async with asyncio.timeout(_ONE_OF_SEVERAL_S if len(router.masters()) > 1 else None):
             return await _read_one(router, server)
     except TimeoutError:
-        return _Answers({}, {})
+        return _MasterReplies({}, {})
 
 
-async def _read_one(router: Router, server: Server) -> _Answers:
+async def _read_one(router: Router, server: Server) -> _MasterReplies:
     info, settings = await info_of(router, server, "all"), {}
     if not info:
-        return _Answers({}, {})
+        return _MasterReplies({}, {})
     info |= await info_of(router, server, "debug")
     for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, one name per call
         try:
-            answer = await router.demand(server, "CONFIG", "GET", name)
+            reply = await router.demand(server, "CONFIG", "GET", name)
         except ClusterError:
             break
-        if answer:
-            settings[name] = answer[1].decode(errors="replace")
-    return _Answers(info, settings)
+        if reply:
+            settings[name] = reply[1].decode(errors="replace")
+    return _MasterReplies(info, settings)
 
 
 def _counters(info: Mapping[str, str]) -> dict[str, float]:

@@ -107,11 +107,11 @@ class Hashes(Layout):
         if not ended and not any(replies):
             return [DONE] * len(writes)
         left = iter(replies)
-        answers = [ended.get(key) or next(left) for key, _ in writes]
+        results = [ended.get(key) or next(left) for key, _ in writes]
         if added := _added_fields(sent, replies):
             ended |= await self._undo_if_missing(added)
-        pairs = zip(writes, answers, strict=True)
-        return [answer if type(answer) is Result else ended.get(key, DONE) for (key, _), answer in pairs]
+        pairs = zip(writes, results, strict=True)
+        return [result if type(result) is Result else ended.get(key, DONE) for (key, _), result in pairs]
 
     async def _write(self, commands: Sequence[Command]) -> list[int | Result]:
         return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))

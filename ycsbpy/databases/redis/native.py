@@ -100,7 +100,7 @@ class RedisAdapter(ServerAdapter):
     def meaning(self, code: str, message: str) -> Result | None:
         return refusal(ReplyError(message))
 
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         settings = self._settings
         if topic == "settings":
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)

@@ -168,9 +168,9 @@ class Router:
 
         async def send_to(server: Server) -> None:
             pipeline = [commands[place][1] for place in places[server]]
-            answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            response = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
             for number, place in enumerate(places[server]):
-                replies[place] = answer if isinstance(answer, Result) else answer[number]
+                replies[place] = response if isinstance(response, Result) else response[number]
                 if type(replies[place]) in _FAILURES:
                     replies[place] = await self._follow_redirects(if_lost, commands[place], server, replies[place])
 
@@ -224,8 +224,8 @@ class Router:
                 break
             server = redirect.server
             pipeline = [_ASKING, data] if redirect.needs_asking else [data]
-            answer = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
-            reply = answer if isinstance(answer, Result) else answer[-1]
+            response = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            reply = response if isinstance(response, Result) else response[-1]
         if isinstance(reply, ReplyError) and (failure := refusal(reply)):
             if self.renewals.is_sign(failure):
                 self.renewals.record_failover_error(server.connector.place, failure.detail)

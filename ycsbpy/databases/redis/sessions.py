@@ -290,18 +290,18 @@ class RedisSession(Session):
         failures: list[StatementError] = []
         for part, exchange in zip(parts, exchanges, strict=True):
             try:
-                answer = await exchange
+                response = await exchange
             except StatementError as lost:
-                answer = self._handle_lost_connection(part, lost)
-                failures += self._failures_in(part, answer)
+                response = self._handle_lost_connection(part, lost)
+                failures += self._failures_in(part, response)
             else:
                 if exchange.has_errors:
-                    answer = await self._follow_redirects(part, answer)
-                    if _is_postponed(answer) and _is_last_of_its_slot(part, parts):
-                        answer = await self._repeat_postponed(part, answer, began_ns)
-                    failures += self._failures_in(part, answer)
+                    response = await self._follow_redirects(part, response)
+                    if _is_postponed(response) and _is_last_of_its_slot(part, parts):
+                        response = await self._repeat_postponed(part, response, began_ns)
+                    failures += self._failures_in(part, response)
                 part.commands[0].counts.bytes_read += exchange.bytes_read
-            replies += answer
+            replies += response
         _count(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
             first, *others = failures
@@ -351,10 +351,10 @@ class RedisSession(Session):
         first = [_ASKING] if needs_asking else []
         try:
             channel = await self._connect(part)
-            answer = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
+            response = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
         except StatementError as lost:
             return self._handle_lost_connection(part, lost)
-        return list(answer[len(first) :])
+        return list(response[len(first) :])
 
     def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
         """Count the failed commands and return their errors, with ``EXECABORT`` errors last."""

@@ -67,7 +67,7 @@ class Checks:
         if self.intent.is_scenario:
             return
         await self._check()
-        for topic, reason in self.catalog.optional.unanswered.items():
+        for topic, reason in self.catalog.optional.failed_topics.items():
             self.intent.warn(f"going on without a check of {topic}: {reason}")
 
     async def _check(self) -> None:

@@ -60,7 +60,7 @@ _NOT_STORED = Result(
     error="not_stored",
     detail="the server has inserted fewer rows than were sent; look at the table's triggers and rules",
 )
-_NO_ANSWER = ("timeout", "no_connection")
+_NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _GOODBYE_S = 1.0
 
 
@@ -319,7 +319,7 @@ class SqlDriver(Driver):
         found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
         if isinstance(found, Result):
             return [found] * len(rows)
-        return [_answer(found.get(row.key), row.fields) for row in rows]
+        return [_read_result(found.get(row.key), row.fields) for row in rows]
 
     async def _insert_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         records = {row.key: row.values or {} for row in rows}
@@ -412,7 +412,7 @@ def _record(names: Names, row: Sequence[Any]) -> Row:
     return {name: value for name, value in zip(names, row, strict=False) if value is not None}
 
 
-def _answer(row: Row | None, fields: Sequence[str] | None) -> Result:
+def _read_result(row: Row | None, fields: Sequence[str] | None) -> Result:
     if row is None:
         return _MISSING
     return Result(_OK, row if fields is None else {name: value for name, value in row.items() if name in fields})
@@ -425,6 +425,6 @@ async def _in_parts(
     results: list[Result] = []
     for start in range(0, len(rows), size):
         results += await call(table, rows[start : start + size])
-        if results[-1].error in _NO_ANSWER:
+        if results[-1].error in _NO_RESPONSE_ERRORS:
             break
     return results + [_NOT_SENT] * (len(rows) - len(results))

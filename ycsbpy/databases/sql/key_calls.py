@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["KeyCalls"]
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 
 class KeyCalls(AutoCommit):
@@ -98,7 +98,7 @@ class KeyCalls(AutoCommit):
 
         return await self._repeat_after_conflicts(swap)
 
-    async def _repeat_after_conflicts(self, call: Callable[[], Awaitable[Answer]]) -> Answer:
+    async def _repeat_after_conflicts(self, call: Callable[[], Awaitable[ResultT]]) -> ResultT:
         """Retry a call after conflicts until the timeout. Even a single statement can be a deadlock victim."""
         deadline = time.monotonic() + self._seconds
         while True:

@@ -98,7 +98,7 @@ class BlockTransaction(SqlTransaction):
             return super().sql(text, values)
         size = sum(map(self._size_of, values))
         self._waiting_rows.add(insert, tuple(map(_snapshot, values)), size)
-        return self._answer(self.merged_result(size), insert, values)
+        return self._finish_buffering(self.merged_result(size), insert, values)
 
     def _size_of(self, value: object) -> int:
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
@@ -106,7 +106,7 @@ class BlockTransaction(SqlTransaction):
         data = plain.text if isinstance(plain, Written) else plain
         return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
 
-    async def _answer(self, answer: Rows, insert: PlainInsert, values: Sequence[object]) -> Rows:
+    async def _finish_buffering(self, result: Rows, insert: PlainInsert, values: Sequence[object]) -> Rows:
         if not insert.knows_table:
             await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:
@@ -115,7 +115,7 @@ class BlockTransaction(SqlTransaction):
             del of_record[-1:]
             await self.send_rest()
             of_record[:0] = last_of_record
-        return answer
+        return result
 
     async def _look_up_table(self, insert: PlainInsert, values: Sequence[object]) -> None:
         """Query the table properties that determine how its inserts can be merged. Clients do not wait for each other's

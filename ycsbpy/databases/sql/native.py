@@ -61,7 +61,7 @@ class SqlAdapter(ServerAdapter):
             return result._replace(outcome=Outcome.NOT_FOUND)
         return result
 
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         """Return the settings or the SQL text that ``ext/servers/sql/statements.hpp`` requests."""
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":

@@ -77,7 +77,7 @@ class StatementAdapter(ServerAdapter):
         plan["recorded_as"] = [self._work.kind for _ in plan["recorded_as"]]
         return super().phase_engine(source, table, threads, **plan)
 
-    def answer(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         if topic == "settings":
             failure = self._failure_without_rows
             retry_limits = self._work.max_retries, round(self.seconds * NS_PER_SECOND)

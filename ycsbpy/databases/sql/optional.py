@@ -25,7 +25,7 @@ __all__ = ["OptionalQuestions"]
 
 T = TypeVar("T")
 
-_UNANSWERED = Result(Outcome.FAILED, error="unanswered")
+_NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
 
 
 class OptionalQuestions:
@@ -33,14 +33,14 @@ class OptionalQuestions:
 
     def __init__(self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection]) -> None:
         self._dialect, self._calls, self._pool = dialect, calls, pool
-        self.unanswered: dict[str, str] = {}
+        self.failed_topics: dict[str, str] = {}
         """The error message for each query topic that got no response. These queries are not sent again."""
 
     async def ask(self, topic: str, question: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
         """Run a best-effort query, and return its value or a failure ``Result``. Raises ``ClusterError`` only if the
         server is unreachable, or even ``SELECT 1`` fails."""
-        if topic in self.unanswered:
-            return _UNANSWERED
+        if topic in self.failed_topics:
+            return _NO_RESPONSE_RESULT
         was_sent = False
 
         async def attempt(connection: SqlConnection) -> T | Result:
@@ -63,8 +63,8 @@ class OptionalQuestions:
         except ClusterError as error:
             if not was_sent or not await self._is_alive():
                 raise
-            self.unanswered[topic] = str(error)
-            return _UNANSWERED
+            self.failed_topics[topic] = str(error)
+            return _NO_RESPONSE_RESULT
 
     async def _is_alive(self) -> bool:
         try:

@@ -33,7 +33,7 @@ _OF_NODE, _OF_CLUSTER = "processlist", "cluster_processlist"
 _NODE_BITS = 21
 """The bit offset of the node id within a connection id, with ``enable-global-kill``. Without that setting, each node
 counts from 1, and ``KILL`` acts on the node that receives it."""
-_ANSWER_MS = 1500
+_TIMEOUT_MS = 1500
 _NO_LIST = (1105, 3024, 9001)
 """The error codes for a process list query that timed out waiting for a node or PD. A retry on another node may
 succeed."""
@@ -64,7 +64,9 @@ class TidbLeftover(MysqlLeftover):
         if await _is_listed(connection, session, _OF_CLUSTER):
             is_passed_on = session.number >> _NODE_BITS not in (0, reached.number >> _NODE_BITS)
             return is_passed_on and not clients_here and await _kill(connection, session, _OF_CLUSTER)
-        return has_restarted or (await _have_all_answered(connection) and await _is_its_cluster(connection, session))
+        return has_restarted or (
+            await _have_all_nodes_responded(connection) and await _is_its_cluster(connection, session)
+        )
 
 
 async def _kill(connection: SqlConnection, session: SessionName, table: str) -> bool:
@@ -73,7 +75,7 @@ async def _kill(connection: SqlConnection, session: SessionName, table: str) -> 
     for seconds in LOOKS_S:
         await asyncio.sleep(seconds)
         if not await _is_listed(connection, session, table):
-            return await _have_all_answered(connection)
+            return await _have_all_nodes_responded(connection)
     return False
 
 
@@ -91,11 +93,11 @@ async def _is_listed(connection: SqlConnection, session: SessionName, table: str
     is_ours = f"id = {session.number}"
     if table == _OF_CLUSTER:
         is_ours += f" AND host = x'{session.client.encode().hex()}'"
-    sql = f"SELECT /*+ MAX_EXECUTION_TIME({_ANSWER_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
+    sql = f"SELECT /*+ MAX_EXECUTION_TIME({_TIMEOUT_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
     return bool(await query_texts(connection, sql))
 
 
-async def _have_all_answered(connection: SqlConnection) -> bool:
+async def _have_all_nodes_responded(connection: SqlConnection) -> bool:
     """Return whether the last query reached all nodes. TiDB skips unreachable nodes with only a warning."""
     return not await query_texts(connection, "SHOW WARNINGS")
 

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ClusterWatcher", "check_same_cluster"]
 
-_ANSWER_S = 10.0
+_QUERY_TIMEOUT_S = 10.0
 _TABLE_IDS = """SELECT table_name, tidb_table_id FROM information_schema.tables WHERE table_schema = {schema}
 AND create_options NOT LIKE '%partitioned%' UNION ALL SELECT table_name, tidb_partition_id
 FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partition_id IS NOT NULL"""
@@ -40,10 +40,10 @@ FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partit
 async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
     """Raise ``UsageError`` unless the connected TiDB node's random ``server_id`` is registered in the given PD."""
     try:
-        async with asyncio.timeout(_ANSWER_S):
+        async with asyncio.timeout(_QUERY_TIMEOUT_S):
             status = await driver.rows_after([], "SHOW STATUS LIKE 'server_id'")
     except TimeoutError:
-        raise ClusterError(f"--pd: TiDB has not reported its server_id within {_ANSWER_S:g} s") from None
+        raise ClusterError(f"--pd: TiDB has not reported its server_id within {_QUERY_TIMEOUT_S:g} s") from None
     try:
         nodes = await asyncio.to_thread(registered_nodes, PdHttp(tikv.pd, tls=tikv.tls_files))
     except ClusterError as error:
@@ -128,7 +128,7 @@ class ClusterWatcher(NullObserver):
             names.setdefault(f"_utf8mb4 x'{schema.encode().hex()}'" if schema else "DATABASE()", set()).add(name)
         ids: list[int] = []
         with suppress(ClusterError, TimeoutError):
-            async with asyncio.timeout(_ANSWER_S):
+            async with asyncio.timeout(_QUERY_TIMEOUT_S):
                 for schema, wanted in names.items():
                     rows = await self._driver.rows_after([], _TABLE_IDS.format(schema=schema))
                     ids += [int(number) for name, number in rows if name.lower() in wanted]

@@ -87,8 +87,8 @@ class _StatementTimers:
         rows = summary.grown(self._first, await self._rows(seconds))
         scans = sorted(filter(summary.reads_many, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
-        answer = await self._query(summary.plans_query(seconds, digests)) if digests else ()
-        plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in answer}
+        response = await self._query(summary.plans_query(seconds, digests)) if digests else ()
+        plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in response}
         statements = {text for counts in phase.calls.values() for text in counts.statements}
         growth = summary.counters_of(rows, statements, self._table, plans)
         if not growth:

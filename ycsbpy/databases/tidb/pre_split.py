@@ -38,7 +38,7 @@ _STORES = (
     "SELECT COUNT(*) FROM information_schema.tikv_store_status "
     "WHERE store_state_name = 'Up' AND COALESCE(CAST(label AS CHAR), '') NOT LIKE '%tiflash%'"
 )
-_ANSWER_S = 15.0
+_QUERY_TIMEOUT_S = 15.0
 """The query timeout, in addition to the time that TiDB waits for PD to scatter Regions."""
 _ROW_IDS = 2**63
 """The range over which ``SHARD_ROW_ID_BITS`` spreads the hidden row ids."""
@@ -118,12 +118,14 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
         statements += [f"SET tidb_wait_split_region_finish = {waits}, tidb_wait_split_region_timeout = {seconds:.0f}"]
         statements += [f"SPLIT TABLE {table} {split}" for split in splits]
     try:
-        async with asyncio.timeout(SCATTER_S + _ANSWER_S):
+        async with asyncio.timeout(SCATTER_S + _QUERY_TIMEOUT_S):
             rows = [*await driver.rows_after(statements, f"SHOW TABLE {tables[0]} REGIONS")]
             for table in tables[1:]:
                 rows += await driver.rows_after([], f"SHOW TABLE {table} REGIONS")
     except TimeoutError:
-        return f"TiDB has not split {what} within {SCATTER_S + _ANSWER_S:g} s, so the load begins without waiting"
+        return (
+            f"TiDB has not split {what} within {SCATTER_S + _QUERY_TIMEOUT_S:g} s, so the load begins without waiting"
+        )
     except ClusterError as error:
         return f"{what} may not be split: {error}"
     regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}
@@ -132,7 +134,7 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
 
 async def _stores(driver: MysqlDriver) -> int:
     try:
-        async with asyncio.timeout(_ANSWER_S):
+        async with asyncio.timeout(_QUERY_TIMEOUT_S):
             ((count,),) = await driver.rows_after([], _STORES)
     except (ClusterError, TimeoutError):
         return USUAL_STORES

@@ -37,10 +37,10 @@ def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
     """Fetch the tables' replica and leader counts per store, with the current Unix time. Raises ``ClusterError``."""
     replicas, leaders = Counter[int](), Counter[int]()
     for table_id in table_ids:
-        answer = pd.get(f"/stats/region?start_key={_first_key(table_id)}&end_key={_first_key(table_id + 1)}")
+        response = pd.get(f"/stats/region?start_key={_first_key(table_id)}&end_key={_first_key(table_id + 1)}")
         try:
             for counts, name in ((replicas, "store_peer_count"), (leaders, "store_leader_count")):
-                counts.update({int(store): int(count) for store, count in (answer[name] or {}).items()})
+                counts.update({int(store): int(count) for store, count in (response[name] or {}).items()})
         except (AttributeError, KeyError, TypeError, ValueError):
             raise ClusterError("PD sent an unexpected response: /stats/region") from None
     return RegionCounts(time.time(), dict(sorted(replicas.items())), dict(sorted(leaders.items())))

@@ -112,10 +112,10 @@ def plans_query(seconds: float, digests: str) -> str:
     return f"SELECT digest, plan_digest, plan {_RECENT.format(seconds=seconds)} AND digest IN ({digests})"
 
 
-def rows_of(answer: Iterable[Sequence[Any]]) -> dict[str, Row]:
+def rows_of(response: Iterable[Sequence[Any]]) -> dict[str, Row]:
     """Parse the summary query's result into rows. A row's key changes if TiDB evicts the statement or restarts."""
     rows: dict[str, Row] = {}
-    for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in answer:
+    for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
         sums = dict(zip((*_SUMS, *_MEANS, *_OF_PLAN_CACHE), (float(cell or 0) for cell in cells), strict=True))
         sums |= {name: sums[name] * sums["executions"] for name in _MEANS}
         empty = Row(digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter())

@@ -66,14 +66,14 @@ class TikvCatalog(Catalog):
 
     async def _read(self, table: str, name: str) -> str:
         return _text(
-            self._require_answer(await self._call(self._driver.read, METADATA_TABLE, _key(table, name), None)).row
+            self._raise_on_failure(await self._call(self._driver.read, METADATA_TABLE, _key(table, name), None)).row
         )
 
     async def _scan(self, table: str, prefix: str) -> dict[str, str]:
         start, texts = _bytes(prefix), {}
         while True:
             found = await self._call(self._driver.scan, METADATA_TABLE, start, _PAGE, None)
-            if self._require_answer(found).keys is None:
+            if self._raise_on_failure(found).keys is None:
                 return {name: await self._read(table, name) for name in self._known()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
@@ -84,7 +84,7 @@ class TikvCatalog(Catalog):
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        self._require_answer(
+        self._raise_on_failure(
             await self._call(
                 self._driver.insert, METADATA_TABLE, _key(table, name), {self._first_field(): text.encode()}
             )
@@ -94,7 +94,7 @@ class TikvCatalog(Catalog):
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._require_answer(await self._call(self._driver.delete, METADATA_TABLE, _key(table, name)))
+        self._raise_on_failure(await self._call(self._driver.delete, METADATA_TABLE, _key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
@@ -114,7 +114,7 @@ class TikvCatalog(Catalog):
         found = await self._call(self._driver.scan, table, b"", 1, None)
         if found.error == "bad_row":
             return False
-        return not self._require_answer(found).rows
+        return not self._raise_on_failure(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         settings, prefix, sizes = self._settings(), _bytes(f"{table}:"), list[int]()
@@ -140,10 +140,10 @@ class TikvCatalog(Catalog):
     async def _call(self, method: Callable[..., Any], *arguments: object) -> Result:
         if isinstance(self._driver, SyncDriver):
             method = partial(asyncio.to_thread, method)
-        answer: Result = await method(*arguments)
-        return answer
+        result: Result = await method(*arguments)
+        return result
 
-    def _require_answer(self, result: Result) -> Result:
+    def _raise_on_failure(self, result: Result) -> Result:
         """Return ``result``, or raise ``ClusterError`` if the call failed, so that it is not taken for a missing
         record."""
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):

@@ -181,8 +181,8 @@ class _RawKeys(Keys):
             return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, cf=self._family)
 
         call = Call("RawScan", kvrpcpb.RawScanResponse, request)
-        answer, region = await self._calls.run_with_region(call, start, self._deadline())
-        return [pair.key or _locked_key(pair) for pair in answer.kvs], region
+        response, region = await self._calls.run_with_region(call, start, self._deadline())
+        return [pair.key or _locked_key(pair) for pair in response.kvs], region
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
@@ -218,10 +218,10 @@ class _TransactionalKeys(Keys):
 
         while True:
             call = Call("KvScan", kvrpcpb.ScanResponse, request)
-            answer, region = await self._regions.run_with_region(call, start, deadline)
-            if not answer.HasField("error"):
-                return [pair.key or _locked_key(pair) for pair in answer.pairs], region
-            await self._wait_for(answer.error, now, deadline)
+            response, region = await self._regions.run_with_region(call, start, deadline)
+            if not response.HasField("error"):
+                return [pair.key or _locked_key(pair) for pair in response.pairs], region
+            await self._wait_for(response.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         """Return whether the range has neither raw keys nor locks, so that it can be deleted as a whole.
@@ -233,8 +233,8 @@ class _TransactionalKeys(Keys):
             async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
                 if not all(map(is_version, stored)):
                     return False
-        answer, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
-        return not answer.HasField("error") and not answer.locks
+        response, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
+        return not response.HasField("error") and not response.locks
 
     async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:
         """Resolve the locks in these key ranges, including locks on keys without a value.
@@ -248,14 +248,14 @@ class _TransactionalKeys(Keys):
         async def resolve_part(start: bytes, end: bytes) -> None:
             nonlocal has_said
             while start < end:
-                answer, region = await self._scan_locks(start, end, now)
-                for lock in answer.locks:
+                response, region = await self._scan_locks(start, end, now)
+                for lock in response.locks:
                     while (pause_ms := await self._resolve(lock, now)) and loop.time() + _PAUSE_S <= patience:
                         if pause_ms > _QUIET_MS and not has_said:
                             has_said = True
                             say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
                         await asyncio.sleep(_PAUSE_S)
-                start = answer.locks[-1].key + b"\0" if len(answer.locks) >= _BY_NAME else region.end or end
+                start = response.locks[-1].key + b"\0" if len(response.locks) >= _BY_NAME else region.end or end
 
         await _concurrently(resolve_part, parts)
 

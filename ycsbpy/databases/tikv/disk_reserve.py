@@ -22,7 +22,7 @@ __all__ = ["NO_RESERVE", "SHARE", "Reserve", "reserve_of", "reserves_of"]
 SHARE = 0.05
 """The minimum disk reserve as a fraction of capacity, unless the reserve is disabled."""
 _DEFAULT = 5 * GIB
-_ANSWER_S = 2.0
+_HTTP_TIMEOUT_S = 2.0
 _AT_ONCE = 32
 
 
@@ -54,7 +54,7 @@ def reserves_of(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, Reserv
     """Fetch each store's disk reserve from its status port."""
 
     def ask(disk: Disk) -> Reserve:
-        settings = settings_of_store(disk.address, disk.status_address, tls, _ANSWER_S)
+        settings = settings_of_store(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
         return reserve_of(disk, settings.get("storage.reserve-space", ""))
 
     with ThreadPoolExecutor(_AT_ONCE) as pool:

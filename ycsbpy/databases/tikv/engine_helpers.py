@@ -8,7 +8,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.tikv.lock_answers import LockAnswers
+from ycsbpy.databases.tikv.lock_answers import LockRequestDispatcher
 from ycsbpy.databases.tikv.lookups import Lookups
 from ycsbpy.drivers.native_path import NativeEngine
 from ycsbpy.drivers.rowcodec import table_range
@@ -26,7 +26,9 @@ class TikvEngine(NativeEngine):
         is_txn = driver.codec.is_txn
         self.engine = engine
         self._start, self._end = map(driver.codec.key, table_range(table, b""))
-        self._locks = LockAnswers(engine, driver.lock_resolver(), driver.settings.timeout_seconds) if is_txn else None
+        self._locks = (
+            LockRequestDispatcher(engine, driver.lock_resolver(), driver.settings.timeout_seconds) if is_txn else None
+        )
         self._lookups = Lookups(engine, driver.directory(), needs_timestamps=is_txn)
 
     def connect(self, seconds: float) -> None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["LibraryTransaction", "RawAccess", "RawLibrary", "TxnAccess", "TxnLibrary"]
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 _SAME_FOR_ALL = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
 
@@ -91,10 +91,10 @@ class RawAccess(Access):
         return asyncio.get_running_loop().time() + self._seconds
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return await _answer(self._library.get(self._table.prefix + key, self._deadline()))
+        return await _await_result(self._library.get(self._table.prefix + key, self._deadline()))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        found = await _answer(self._library.get_many(self._table.keys(keys), self._deadline()))
+        found = await _await_result(self._library.get_many(self._table.keys(keys), self._deadline()))
         return dict(self._table.found(found.items()))
 
     async def scan(
@@ -104,20 +104,22 @@ class RawAccess(Access):
         if count < 1 or start >= end:
             return []
         scan = self._library.scan(start, end, count, self._deadline(), reverse=reverse, keys_only=keys_only)
-        return self._table.found(await _answer(scan))
+        return self._table.found(await _await_result(scan))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         put = self._library.put(
             self._table.prefix + key, _require_bytes(value), self._deadline(), ttl=ttl, atomic=self._atomic
         )
-        await _answer(put, write=True)
+        await _await_result(put, write=True)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         whole = {self._table.prefix + key: _require_bytes(value) for key, value in pairs.items()}
         await _write_all(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
 
     async def delete(self, key: bytes) -> None:
-        await _answer(self._library.delete(self._table.prefix + key, self._deadline(), atomic=self._atomic), write=True)
+        await _await_result(
+            self._library.delete(self._table.prefix + key, self._deadline(), atomic=self._atomic), write=True
+        )
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
         await _write_all(self._library.delete_many(self._table.keys(keys), self._deadline(), atomic=self._atomic))
@@ -129,7 +131,7 @@ class RawAccess(Access):
             raise refusal("atomic")
         whole = self._table.prefix + key
         swap = self._library.compare_and_swap(whole, expected, _require_bytes(value), self._deadline(), ttl=ttl)
-        return await _answer(swap, write=True)
+        return await _await_result(swap, write=True)
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         raise refusal("begin")
@@ -257,7 +259,7 @@ def _error(failures: Sequence[Failure], *, write: bool) -> AccessError:
     return AccessError(result.outcome, result.error, result.detail)
 
 
-async def _answer(call: Awaitable[Answer], *, write: bool = False) -> Answer:
+async def _await_result(call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
     try:
         return await call
     except CallFailed as error:

@@ -15,16 +15,16 @@ if TYPE_CHECKING:
     from concurrent.futures import Future
 
     from ycsbpy._native.engine import Engine
-    from ycsbpy.databases.tikv.lock_questions import LockAnswer, LockResolver
+    from ycsbpy.databases.tikv.lock_questions import LockResolution, LockResolver
 
-__all__ = ["LockAnswers"]
+__all__ = ["LockRequestDispatcher"]
 
 _WAIT_NS = 200_000_000
 
 Ticket = tuple[int, int, int, int]
 
 
-class LockAnswers:
+class LockRequestDispatcher:
     """A thread that serves one engine's lock resolution requests until the phase ends. Owns the resolver."""
 
     def __init__(self, engine: Engine, resolver: LockResolver, seconds: float) -> None:
@@ -69,14 +69,14 @@ class LockAnswers:
                 resolved = self._resolver.resolve(lock, start_ts, is_write=is_write, seconds=seconds)
                 resolved.add_done_callback(partial(self._report_lock_state, ticket))
 
-    def _report_lock_state(self, ticket: Ticket, found: Future[LockAnswer]) -> None:
+    def _report_lock_state(self, ticket: Ticket, found: Future[LockResolution]) -> None:
         with self._reporting_failures(ticket):
-            answer = found.result()
-            self._engine.lock_answered(ticket, answer.state, pause_ns=answer.pause_ms * 1_000_000)
+            resolution = found.result()
+            self._engine.complete_lock_query(ticket, resolution.state, pause_ns=resolution.pause_ms * 1_000_000)
 
     def _report_commit_ts(self, ticket: Ticket, found: Future[int]) -> None:
         with self._reporting_failures(ticket):
-            self._engine.lock_answered(ticket, 0, commit_ts=found.result())
+            self._engine.complete_lock_query(ticket, 0, commit_ts=found.result())
 
     @contextmanager
     def _reporting_failures(self, ticket: Ticket) -> Iterator[None]:
@@ -84,4 +84,4 @@ class LockAnswers:
         try:
             yield
         except Exception as error:  # noqa: BLE001
-            self._engine.lock_answered(ticket, None, problem=str(error) or repr(error))
+            self._engine.complete_lock_query(ticket, None, problem=str(error) or repr(error))

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from concurrent.futures import Future
 
-__all__ = ["LockAnswer", "LockResolver", "LockState"]
+__all__ = ["LockResolution", "LockResolver", "LockState"]
 
 
 class LockState(IntEnum):
@@ -43,7 +43,7 @@ class LockState(IntEnum):
     """The locking transaction is still running. Retry after ``pause_ms``."""
 
 
-class LockAnswer(NamedTuple):
+class LockResolution(NamedTuple):
     state: LockState
     pause_ms: int = 0
     """How long to wait for an ``ALIVE`` lock, at most its remaining TTL."""
@@ -56,7 +56,7 @@ class LockResolver(Protocol):
     of the operation's error.
     """
 
-    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockAnswer]:
+    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockResolution]:
         """Resolve a lock that blocks the transaction ``start_ts``. The lock is removed if its owner has ended or
         expired.
 

@@ -28,7 +28,7 @@ class Lookups:
         self._needs_timestamps = needs_timestamps
         self._engine = engine
         self._directory = directory
-        self._thread = threading.Thread(target=self._answer_questions, name="ycsbpy-lookups", daemon=True)
+        self._thread = threading.Thread(target=self._serve_lookups, name="ycsbpy-lookups", daemon=True)
 
     def load(self, start: bytes, end: bytes) -> None:
         """Preload the Regions of a key range and their leaders' addresses. If PD fails, the engine retries later."""
@@ -48,11 +48,11 @@ class Lookups:
         if self._thread.is_alive():
             self._thread.join()
 
-    def _answer_questions(self) -> None:
+    def _serve_lookups(self) -> None:
         while self._engine.running:
             ranges, stores, is_pd_wanted = self._engine.questions(_ASK_NS)
             if ranges or stores or is_pd_wanted:
-                self._engine.answered(self._learn(ranges, stores, is_pd_wanted=is_pd_wanted))
+                self._engine.on_response(self._learn(ranges, stores, is_pd_wanted=is_pd_wanted))
 
     def _learn(self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, is_pd_wanted: bool) -> str:
         """Query PD and pass the responses to the engine. Return the error message, or an empty string."""

@@ -70,7 +70,7 @@ class _TikvEngineAdapter(EngineAdapter):
     async def serve(self, engine: NativeEngine) -> None:
         await self._driver.serve_with(engine)
 
-    def answers_waited_ns(self) -> int:
+    def response_wait_ns(self) -> int:
         return self._driver.caller.waited_ns
 
 

@@ -28,15 +28,15 @@ if TYPE_CHECKING:
 __all__ = [
     "CHANNEL_OPTIONS",
     "Calls",
-    "PdAnswerError",
     "PdClient",
+    "PdResponseError",
     "UnimplementedError",
     "Unread",
     "credentials",
     "read_pem",
 ]
 
-Answer = TypeVar("Answer", bound="Message | Unread")
+ResponseT = TypeVar("ResponseT", bound="Message | Unread")
 
 CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -52,7 +52,7 @@ _CALL_S = 3.0
 _CLOSED = "the connection to PD has been closed"
 
 
-class PdAnswerError(ClusterError):
+class PdResponseError(ClusterError):
     """PD responded with an error. ``name`` is the error's type in ``pdpb.ErrorType``."""
 
     def __init__(self, method: str, name: str, message: str) -> None:
@@ -136,16 +136,16 @@ class PdClient:
         calls: Calls,
         method: str,
         request: Any,
-        answer_class: type[Answer],
+        response_class: type[ResponseT],
         service: str = "pdpb.PD",
         seconds: float | None = None,
-    ) -> Answer:
+    ) -> ResponseT:
         """Call PD's leader. If the leader is unknown or has changed, look it up and try once more."""
         for last in (False, True):
             leader = self.find_leader(calls)
             try:
                 request.header.cluster_id = self.cluster_id
-                answer: Any = self._unary(calls, leader, f"/{service}/{method}", request, answer_class, seconds)
+                response: Any = self._unary(calls, leader, f"/{service}/{method}", request, response_class, seconds)
             except grpc.RpcError as error:
                 text = f"PD's leader at {leader} does not respond to {method}: {self._text(error)}"
                 if getattr(error, "code", lambda: None)() is grpc.StatusCode.UNIMPLEMENTED:
@@ -154,10 +154,10 @@ class PdClient:
                 if last:
                     raise ClusterError(text) from None
                 continue
-            if answer.header.error.type:
-                name = pdpb.ErrorType.Name(answer.header.error.type)
-                raise PdAnswerError(method, name, answer.header.error.message)
-            parsed: Answer = answer
+            if response.header.error.type:
+                name = pdpb.ErrorType.Name(response.header.error.type)
+                raise PdResponseError(method, name, response.header.error.message)
+            parsed: ResponseT = response
             return parsed
         raise AssertionError
 
@@ -170,21 +170,21 @@ class PdClient:
         problems = []
         for endpoint in endpoints:
             try:
-                answer = self._unary(
+                response = self._unary(
                     calls, endpoint, "/pdpb.PD/GetMembers", pdpb.GetMembersRequest(), pdpb.GetMembersResponse
                 )
             except grpc.RpcError as error:
                 problems.append(f"{endpoint}: {self._text(error)}")
                 continue
-            if self.cluster_id and answer.header.cluster_id != self.cluster_id:
-                raise ClusterError(f"PD at {endpoint} belongs to another cluster ({answer.header.cluster_id})")
-            if not answer.leader.client_urls:
+            if self.cluster_id and response.header.cluster_id != self.cluster_id:
+                raise ClusterError(f"PD at {endpoint} belongs to another cluster ({response.header.cluster_id})")
+            if not response.leader.client_urls:
                 problems.append(f"{endpoint}: it knows no leader")
                 continue
             with self._lock:
-                self.cluster_id = answer.header.cluster_id
-                self._leader = _address(answer.leader.client_urls[0])
-                known = [_address(url) for member in answer.members for url in member.client_urls]
+                self.cluster_id = response.header.cluster_id
+                self._leader = _address(response.leader.client_urls[0])
+                known = [_address(url) for member in response.members for url in member.client_urls]
                 # Try the responsive member first next time, because each unresponsive one costs time.
                 self._endpoints = list(dict.fromkeys([endpoint, *endpoints, *known]))
                 return self._leader
@@ -201,17 +201,17 @@ class PdClient:
         address: str,
         path: str,
         request: Message,
-        answer_class: type[Answer],
+        response_class: type[ResponseT],
         seconds: float | None = None,
-    ) -> Answer:
+    ) -> ResponseT:
         stub: Any = self._channel(address).unary_unary(path)
         data = calls.result(lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_S))
         try:
-            parsed: Any = answer_class.FromString(data)
+            parsed: Any = response_class.FromString(data)
         except DecodeError as error:
             raise ClusterError(f"PD at {address} sent an invalid response to {path}") from error
-        answer: Answer = parsed
-        return answer
+        response: ResponseT = parsed
+        return response
 
     def _text(self, error: grpc.RpcError) -> str:
         with contextlib.suppress(AttributeError):

@@ -17,7 +17,7 @@ from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
-from ycsbpy.databases.tikv.pd_client import Calls, PdAnswerError, PdClient, UnimplementedError, Unread
+from ycsbpy.databases.tikv.pd_client import Calls, PdClient, PdResponseError, UnimplementedError, Unread
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.proto import keyspacepb_pb2 as keyspacepb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -129,10 +129,10 @@ class PdDirectory:
     def region(self, key: bytes) -> RegionRoute | None:
         """Return the Region that holds a key, or ``None`` while the Region has no leader with a known address."""
         request = pdpb.GetRegionRequest(region_key=self._codec.to_pd(key))
-        answer = self._call("GetRegion", request, pdpb.GetRegionResponse)
-        if not answer.HasField("region") or not answer.leader.id:
+        response = self._call("GetRegion", request, pdpb.GetRegionResponse)
+        if not response.HasField("region") or not response.leader.id:
             return None
-        return self._route_to(answer.region, answer.leader, self.address)
+        return self._route_to(response.region, response.leader, self.address)
 
     def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
         """Return the first page of Regions in a key range, skipping those whose leader is unknown."""
@@ -178,10 +178,10 @@ class PdDirectory:
 
     def bounds(self, start: bytes, count: int) -> list[tuple[bytes, bytes]]:
         """Return the bounds of up to ``count`` Regions, beginning at ``start``. All keys are in PD's encoding."""
-        answer = self._call(
+        response = self._call(
             "ScanRegions", pdpb.ScanRegionsRequest(start_key=start, limit=count), pdpb.ScanRegionsResponse
         )
-        return [(each.region.start_key, each.region.end_key) for each in answer.regions]
+        return [(each.region.start_key, each.region.end_key) for each in response.regions]
 
     def gc_safe_point(self) -> int:
         """Return the timestamp up to which old versions may be deleted, or 0 if it was never set."""
@@ -208,17 +208,17 @@ class PdDirectory:
         """Return the ID of a keyspace. Raises ``ClusterError`` if it does not exist or is not enabled."""
         request = keyspacepb.LoadKeyspaceRequest(name=name)
         try:
-            answer = self.client.call(
+            response = self.client.call(
                 self._calls, "LoadKeyspace", request, keyspacepb.LoadKeyspaceResponse, "keyspacepb.Keyspace"
             )
         except ClusterError as error:
             if name == DEFAULT_KEYSPACE and isinstance(error, UnimplementedError):
                 return 0  # this PD is too old to have other keyspaces
             raise ClusterError(f"keyspace {name}: {error}") from None
-        if answer.keyspace.state != keyspacepb.ENABLED:
-            state = keyspacepb.KeyspaceState.Name(answer.keyspace.state).lower()
+        if response.keyspace.state != keyspacepb.ENABLED:
+            state = keyspacepb.KeyspaceState.Name(response.keyspace.state).lower()
             raise ClusterError(f"keyspace {name} is {state}")
-        return answer.keyspace.id
+        return response.keyspace.id
 
     def stores(self) -> Sequence[metapb.Store]:
         """Return all TiKV stores that have not been removed. TiFlash stores get no operations, and are excluded."""
@@ -256,12 +256,12 @@ class PdDirectory:
         if known is not None and now - known.asked_s < _STORE_TTL_S:
             return known.address
         try:
-            answer = self._store(store_id)
-        except PdAnswerError:
+            response = self._store(store_id)
+        except PdResponseError:
             address = ""
         else:
-            gone = answer.store.state == _TOMBSTONE or answer.store.node_state == _REMOVED
-            address = "" if gone else answer.store.address
+            gone = response.store.state == _TOMBSTONE or response.store.node_state == _REMOVED
+            address = "" if gone else response.store.address
         with self._lock:
             self._stores[store_id] = _CachedAddress(address, asked_s=now)
         return address
@@ -289,10 +289,10 @@ class PdDirectory:
         first attempt.
         """
         request = pdpb.ScatterRegionRequest(regions_id=regions, group=_SCATTER_GROUP)
-        answer = self._call("ScatterRegion", request, pdpb.ScatterRegionResponse, seconds=seconds)
-        if answer.finished_percentage == 100:
+        response = self._call("ScatterRegion", request, pdpb.ScatterRegionResponse, seconds=seconds)
+        if response.finished_percentage == 100:
             return ()
-        return answer.failed_regions_id or regions  # old versions do not name them
+        return response.failed_regions_id or regions  # old versions do not name them
 
     def changing(self, regions: Sequence[int]) -> list[int]:
         """Return the IDs in ``regions`` for which a PD operator is still running."""
@@ -301,10 +301,10 @@ class PdDirectory:
 
     def _is_changing(self, region: int) -> bool:
         try:
-            answer = self._call("GetOperator", pdpb.GetOperatorRequest(region_id=region), pdpb.GetOperatorResponse)
-        except PdAnswerError:  # there is no operator
+            response = self._call("GetOperator", pdpb.GetOperatorRequest(region_id=region), pdpb.GetOperatorResponse)
+        except PdResponseError:  # there is no operator
             return False
-        return answer.status == pdpb.RUNNING
+        return response.status == pdpb.RUNNING
 
     def _route_to(
         self, region: metapb.Region, leader: metapb.Peer, address_of: Callable[[int], str | None]

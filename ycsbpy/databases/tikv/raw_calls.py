@@ -50,8 +50,8 @@ class RawCalls(RegionCalls):
         """Return the value; ``None`` if the key does not exist."""
         call = Call("RawGet", kvrpcpb.RawGetResponse, lambda: kvrpcpb.RawGetRequest(key=whole, cf=self._family))
         whole = self.codec.key(key)
-        answer = await self.run(call, whole, deadline)
-        return None if answer.not_found else answer.value
+        response = await self.run(call, whole, deadline)
+        return None if response.not_found else response.value
 
     async def put(
         self, key: bytes, value: bytes, deadline: float, *, ttl: int | None = None, atomic: bool = False
@@ -86,8 +86,8 @@ class RawCalls(RegionCalls):
                 lambda: kvrpcpb.RawBatchGetRequest(keys=group, cf=self._family),
                 last=group[-1],
             )
-            answer = await self.run(call, group[0], deadline)
-            values.update(self._read(answer.pairs))
+            response = await self.run(call, group[0], deadline)
+            values.update(self._read(response.pairs))
 
         await self.by_region(map(self.codec.key, keys), get)
         return values
@@ -142,8 +142,10 @@ class RawCalls(RegionCalls):
             cf=self._family,
             ttl=self._effective_ttl(ttl),
         )
-        answer = await self.run(Call("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), whole, deadline)
-        return answer.succeed, None if answer.previous_not_exist else answer.previous_value
+        response = await self.run(
+            Call("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), whole, deadline
+        )
+        return response.succeed, None if response.previous_not_exist else response.previous_value
 
     async def scan(
         self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool = False, keys_only: bool = False
@@ -162,10 +164,10 @@ class RawCalls(RegionCalls):
                 key_only=keys_only,
             )
             call = Call("RawScan", kvrpcpb.RawScanResponse, request)
-            answer, rest = await self.run_scan(call, start, end, deadline, reverse=reverse)
-            pairs += self._read(answer.kvs)
-            if len(answer.kvs) == MAX_SCAN_ROWS:  # the Region may have more
-                last = answer.kvs[-1].key
+            response, rest = await self.run_scan(call, start, end, deadline, reverse=reverse)
+            pairs += self._read(response.kvs)
+            if len(response.kvs) == MAX_SCAN_ROWS:  # the Region may have more
+                last = response.kvs[-1].key
                 rest = (start, last) if reverse else (last + b"\0", end)
             start, end = rest
         return pairs
@@ -177,8 +179,8 @@ class RawCalls(RegionCalls):
             kvrpcpb.RawScanResponse,
             lambda: kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=1, key_only=True, cf=family),
         )
-        answer = await self.run(call, start, deadline)
-        return next((pair.key for pair in answer.kvs if start <= pair.key < end), None)
+        response = await self.run(call, start, deadline)
+        return next((pair.key for pair in response.kvs if start <= pair.key < end), None)
 
     def _effective_ttl(self, ttl: int | None) -> int:
         return self._ttl if ttl is None else ttl

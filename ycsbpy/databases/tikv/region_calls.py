@@ -29,7 +29,7 @@ from ycsbpy.databases.tikv.errors import (
     region_failure,
     store_failure,
 )
-from ycsbpy.databases.tikv.pd_client import CHANNEL_OPTIONS, PdAnswerError
+from ycsbpy.databases.tikv.pd_client import CHANNEL_OPTIONS, PdResponseError
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MAX_SCAN_ROWS", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
 
-Answer = TypeVar("Answer", bound=Message)
+ResponseT = TypeVar("ResponseT", bound=Message)
 
 MAX_SCAN_ROWS = 10_240
 """The maximum number of rows in one scan request. For a transactional scan, a store preallocates memory for all rows,
@@ -82,7 +82,7 @@ class KeysSplitError(Exception):
         self.end = end
 
 
-class Call(Generic[Answer]):
+class Call(Generic[ResponseT]):
     """One RPC to a TiKV store, with the failures of its attempts.
 
     ``request`` builds the message, to which each attempt adds the Region context. ``last`` is the last key of a
@@ -92,7 +92,7 @@ class Call(Generic[Answer]):
     def __init__(
         self,
         method: str,
-        answer: type[Answer],
+        response: type[ResponseT],
         request: Callable[[], Any],
         *,
         write: bool = False,
@@ -102,7 +102,7 @@ class Call(Generic[Answer]):
         self.below = b""
         """The exclusive upper bound of a reverse scan, which goes to the Region just below this key."""
         self.method = method
-        self.answer = answer
+        self.response_class = response
         self.request = request
         self.write = write
         self.failures: list[Failure] = []
@@ -136,7 +136,7 @@ class RegionCalls:
     ) -> None:
         """``connections`` is the number of connections to each store. Calls use them in turn."""
         self.codec = codec
-        self.answers = 0
+        self.response_count = 0
         """The number of calls that got a response."""
         self.may_use_reserve = False
         """Whether transactions may write to a store whose disk is almost full."""
@@ -204,30 +204,32 @@ class RegionCalls:
             filled += more
         await all_of(*groups)
 
-    async def run(self, call: Call[Answer], key: bytes, deadline: float) -> Answer:
-        answer, _ = await self.run_with_region(call, key, deadline)
-        return answer
+    async def run(self, call: Call[ResponseT], key: bytes, deadline: float) -> ResponseT:
+        response, _ = await self.run_with_region(call, key, deadline)
+        return response
 
     async def run_scan(
-        self, call: Call[Answer], start: bytes, end: bytes, deadline: float, *, reverse: bool
-    ) -> tuple[Answer, tuple[bytes, bytes]]:
+        self, call: Call[ResponseT], start: bytes, end: bytes, deadline: float, *, reverse: bool
+    ) -> tuple[ResponseT, tuple[bytes, bytes]]:
         """Scan the first Region of a range, or the last with ``reverse``. Return the response and the remaining
         range."""
         if not reverse:
-            answer, region = await self.run_with_region(call, start, deadline)
-            return answer, (region.end or end, end)
+            response, region = await self.run_with_region(call, start, deadline)
+            return response, (region.end or end, end)
         call.below = end
         near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
-        answer, region = await self.run_with_region(call, near, deadline)
-        return answer, (start, region.start)
+        response, region = await self.run_with_region(call, near, deadline)
+        return response, (start, region.start)
 
-    async def run_with_region(self, call: Call[Answer], key: bytes, deadline: float) -> tuple[Answer, RegionRoute]:
+    async def run_with_region(
+        self, call: Call[ResponseT], key: bytes, deadline: float
+    ) -> tuple[ResponseT, RegionRoute]:
         """Send a call with retries. Return the response and the Region that served it."""
         loop = asyncio.get_running_loop()
         failures = call.failures
         pause = _FIRST_PAUSE_S
         while True:
-            outcome: Answer | Failure
+            outcome: ResponseT | Failure
             region: RegionRoute | None = None
             try:
                 async with asyncio.timeout_at(deadline):
@@ -241,7 +243,7 @@ class RegionCalls:
                     raise KeysSplitError(region.end)
                 else:
                     outcome = await self._attempt(call, key, region, deadline - loop.time())
-            except PdAnswerError as error:
+            except PdResponseError as error:
                 outcome = Failure(error.name.lower(), Proof.ATTEMPT_DEAD, str(error))
             except ClusterError as error:
                 outcome = UNREACHABLE_PD._replace(detail=str(error))
@@ -249,7 +251,7 @@ class RegionCalls:
                 outcome = Failure("timeout", Proof.ATTEMPT_DEAD)
             if not isinstance(outcome, Failure):
                 assert region is not None
-                self.answers += 1
+                self.response_count += 1
                 return outcome, region
             failures.append(outcome)
             final = outcome.proof is Proof.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
@@ -259,7 +261,9 @@ class RegionCalls:
             await asyncio.sleep(wait)
             pause = min(2 * pause, _MAX_BACKOFF_S)
 
-    async def _attempt(self, call: Call[Answer], key: bytes, region: RegionRoute, seconds: float) -> Answer | Failure:
+    async def _attempt(
+        self, call: Call[ResponseT], key: bytes, region: RegionRoute, seconds: float
+    ) -> ResponseT | Failure:
         peer_id, store_id, role = region.leader
         message = call.request()
         if isinstance(message, kvrpcpb.ScanRequest):  # stores refuse a scan that goes beyond its Region
@@ -280,28 +284,28 @@ class RegionCalls:
         stub: Any = self._channel(region.addresses[store_id]).unary_unary(
             f"/tikvpb.Tikv/{call.method}",
             request_serializer=lambda message: message.SerializeToString(),
-            response_deserializer=call.answer.FromString,
+            response_deserializer=call.response_class.FromString,
         )
         waits_until = asyncio.get_running_loop().time() + (_WRITE_S if call.write else 0.0)
         try:
-            answer = await self._answer(
+            response = await self._await_response(
                 _Attempt(stub(message, timeout=max(0.001, seconds)), key, store_id, waits_until)
             )
         except grpc.aio.AioRpcError as error:
             self._forget(key)
             self._directory.forget_stores()
             return failure_by_status(error.code().name, error.details() or "")
-        if answer is None:
+        if response is None:
             return _STALLED_STORE_FAILURE
-        if answer.HasField("region_error"):
-            return self._learn(key, region, answer.region_error)
-        text = getattr(answer, "error", "")
+        if response.HasField("region_error"):
+            return self._learn(key, region, response.region_error)
+        text = getattr(response, "error", "")
         if text and isinstance(text, str):  # transactional responses have a KeyError here, for the caller
             return store_failure(text)
-        parsed: Answer = answer
+        parsed: ResponseT = response
         return parsed
 
-    async def _answer(self, attempt: _Attempt) -> Any:
+    async def _await_response(self, attempt: _Attempt) -> Any:
         """Await an attempt's response. Return ``None`` if the attempt was abandoned because the leader changed."""
         timer = asyncio.get_running_loop().call_later(_LATE_S, self._mark_overdue, attempt)
         try:

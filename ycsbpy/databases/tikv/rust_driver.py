@@ -256,15 +256,15 @@ class _Calls:
     def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver
         self._client = driver.next_client
-        self._answer = driver.answer
+        self._await_call = driver.answer
         self._cf = driver.settings.cf
 
     async def get(self, key: bytes, deadline: float) -> bytes | None:
-        value: bytes | None = await self._answer(self._client().get(key, cf=self._cf), deadline)
+        value: bytes | None = await self._await_call(self._client().get(key, cf=self._cf), deadline)
         return value
 
     async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]:
-        return dict(await self._answer(self._client().batch_get(list(dict.fromkeys(keys)), cf=self._cf), deadline))
+        return dict(await self._await_call(self._client().batch_get(list(dict.fromkeys(keys)), cf=self._cf), deadline))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool, keys_only: bool
@@ -275,7 +275,7 @@ class _Calls:
         if count <= MAX_SCAN_ROWS:  # the client refuses longer scans
             with contextlib.suppress(CallFailed):  # this client does not retry scans
                 scan = _scan(client, start, end, count, keys_only=keys_only, cf=self._cf)
-                pairs: list[Pair] = await self._answer(scan, deadline)
+                pairs: list[Pair] = await self._await_call(scan, deadline)
                 if len(pairs) == count:
                     first_key, _ = pairs[0]
                     if first_key == start:
@@ -285,18 +285,18 @@ class _Calls:
     async def put(self, key: bytes, value: bytes, deadline: float, *, ttl: int | None, atomic: bool) -> None:
         if ttl:
             raise _unsupported_error("time to live")
-        await self._answer(self._client().put(key, value, cf=self._cf), deadline)
+        await self._await_call(self._client().put(key, value, cf=self._cf), deadline)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None, atomic: bool) -> None:
         if ttl:
             raise _unsupported_error("time to live")
-        await self._answer(self._client().batch_put(dict(pairs), cf=self._cf), deadline)
+        await self._await_call(self._client().batch_put(dict(pairs), cf=self._cf), deadline)
 
     async def delete(self, key: bytes, deadline: float, *, atomic: bool) -> None:
-        await self._answer(self._client().delete(key, cf=self._cf), deadline)
+        await self._await_call(self._client().delete(key, cf=self._cf), deadline)
 
     async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool) -> None:
-        await self._answer(self._client().batch_delete(list(keys), cf=self._cf), deadline)
+        await self._await_call(self._client().batch_delete(list(keys), cf=self._cf), deadline)
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None
@@ -314,7 +314,7 @@ class _Transaction:
     def __init__(
         self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
     ) -> None:
-        self._answer = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED)
+        self._await_call = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED)
         self._client = client
         self._transaction = transaction
         self._locks = is_pessimistic
@@ -322,23 +322,23 @@ class _Transaction:
         self._written = self._own.values
 
     async def get(self, key: bytes) -> bytes | None:
-        value: bytes | None = await self._answer(self._transaction.get(key))
+        value: bytes | None = await self._await_call(self._transaction.get(key))
         return value
 
     async def get_for_update(self, key: bytes) -> bytes | None:
         if not self._locks or key in self._written:  # the client's call does not see own writes
             return await self.get(key)
-        value: bytes | None = await self._answer(self._transaction.get_for_update(key))
+        value: bytes | None = await self._await_call(self._transaction.get_for_update(key))
         return value
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
-        return dict(await self._answer(self._transaction.batch_get(list(dict.fromkeys(keys)))))
+        return dict(await self._await_call(self._transaction.batch_get(list(dict.fromkeys(keys)))))
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         if not self._locks:
             return await self.get_many(keys)
         wanted = list(dict.fromkeys(keys))
-        found = dict(await self._answer(self._transaction.batch_get_for_update(wanted)))
+        found = dict(await self._await_call(self._transaction.batch_get_for_update(wanted)))
         return {key: value for key in wanted if (value := self._written.get(key, found.get(key))) is not None}
 
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
@@ -348,7 +348,7 @@ class _Transaction:
         pairs: list[Pair] = []
         while len(pairs) < count and start < end:
             limit = min(count - len(pairs), MAX_SCAN_ROWS)
-            page = await self._answer(_scan(self._transaction, start, end, limit, keys_only=keys_only))
+            page = await self._await_call(_scan(self._transaction, start, end, limit, keys_only=keys_only))
             pairs += page
             if len(page) < limit:
                 break
@@ -357,16 +357,16 @@ class _Transaction:
         return pairs
 
     async def put(self, key: bytes, value: bytes) -> None:
-        await self._answer(self._transaction.put(key, value))
+        await self._await_call(self._transaction.put(key, value))
         self._own.update({key: value})
 
     async def delete(self, key: bytes) -> None:
-        await self._answer(self._transaction.delete(key))
+        await self._await_call(self._transaction.delete(key))
         self._own.update({key: None})
 
     async def commit(self) -> None:
         try:
-            await self._answer(self._commit())
+            await self._await_call(self._commit())
         except CallFailed as error:
             if failed(error.failures, write=True).outcome is Outcome.FAILED:
                 await self.rollback()  # the client leaves its locks

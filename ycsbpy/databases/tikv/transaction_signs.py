@@ -80,7 +80,7 @@ async def transaction_signs(
         if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
             return Signs(f"a Region begins at the encoded key {_key_for_message(bound)}")
         regions.sort(key=_order)
-        asked = [region for place, region in enumerate(regions) if place < _SCANS or _must_answer(region)]
+        asked = [region for place, region in enumerate(regions) if place < _SCANS or _may_hold_txn_data(region)]
         signs = await _scan_all(calls, asked, began + _SEARCH_S, began + seconds)
         with suppress(UnimplementedError):
             if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
@@ -120,7 +120,7 @@ def _end_of(page: list[Bounds]) -> bytes:
 
 def _order(region: Bounds) -> tuple[bool, int]:
     """Return a sort key that puts Regions which transactions may use first, then those with the widest key range."""
-    return not _must_answer(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
+    return not _may_hold_txn_data(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
 
 async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, latest: float) -> Signs:
@@ -128,7 +128,7 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
 
     async def scan(place: int, region: Bounds) -> Signs:
         async with slots:
-            deadline = latest if _must_answer(region) else soon
+            deadline = latest if _may_hold_txn_data(region) else soon
             if place < _ALWAYS:
                 deadline = max(deadline, loop.time() + 3 * _SEARCH_S)
             try:
@@ -138,7 +138,7 @@ async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, late
                 unknown = "not all Regions were read in time"
             except CallFailed as error:
                 unknown = f"a Region cannot be read ({error.failures[0].name})"
-        return Signs(unknown=unknown) if _must_answer(region) else Signs()
+        return Signs(unknown=unknown) if _may_hold_txn_data(region) else Signs()
 
     scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
     try:
@@ -184,7 +184,7 @@ def _decode_key(key: bytes) -> bytes | None:
         return None
 
 
-def _must_answer(region: Bounds) -> bool:
+def _may_hold_txn_data(region: Bounds) -> bool:
     """Return whether transactions may use a Region: both bounds are decodable, or one is a transactional key."""
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_split_by_transactions, region))

@@ -22,7 +22,7 @@ from ycsbpy.minicluster.pd.httpschedule import schedule_routes
 from ycsbpy.minicluster.pd.httpstores import store_routes
 from ycsbpy.minicluster.pd.metrics import exposition
 from ycsbpy.minicluster.pd.state import PdError
-from ycsbpy.webserver import Answer, Handler, Request, Route, routed
+from ycsbpy.webserver import Handler, Request, Response, Route, routed
 
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
@@ -39,10 +39,10 @@ def handler(pd: Pd) -> Handler:
     routes = [(method, re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", path), answer) for method, path, answer in _routes(pd)]
     choose = routed(routes, "404 page not found\n", "")
 
-    async def converted(request: Request) -> Answer:
+    async def converted(request: Request) -> Response:
         try:
             answer = choose(request)
-            return answer if isinstance(answer, Answer) else await answer
+            return answer if isinstance(answer, Response) else await answer
         except ConfigurationError as error:
             return json_response(str(error), status=400)
         except RequestError as error:
@@ -59,7 +59,7 @@ def _routes(pd: Pd) -> list[Route]:
         ("GET", "/members", lambda _: json_response(_members(pd))),
         ("GET", "/leader", lambda _: json_response(httpjson.member(pd.member))),
         ("GET", "/health", lambda _: json_response(_health(pd))),
-        ("GET", "/ping", lambda _: Answer("")),
+        ("GET", "/ping", lambda _: Response("")),
         ("GET", "/version", lambda _: json_response(version)),
         ("GET", "/status", lambda _: json_response(_status(pd))),
         ("GET", "/cluster", lambda _: json_response(_cluster(pd))),
@@ -70,8 +70,8 @@ def _routes(pd: Pd) -> list[Route]:
         routes += [(method, path, _needs_cluster(pd, answer)) for method, path, answer in group(pd)]
     return [
         *((method, BASE + path, answer) for method, path, answer in routes),
-        ("GET", "/pd/api/v2/ready", lambda _: Answer("", status=200 if _ready(pd) else 503)),
-        ("GET", "/metrics", lambda _: Answer(*exposition(pd))),
+        ("GET", "/pd/api/v2/ready", lambda _: Response("", status=200 if _ready(pd) else 503)),
+        ("GET", "/metrics", lambda _: Response(*exposition(pd))),
     ]
 
 

@@ -10,7 +10,7 @@ from ycsbpy.minicluster.pd.state import PdError
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
     from ycsbpy.proto.pdpb_pb2 import StoreStats
-    from ycsbpy.webserver import Answer, Handler, Request, Route
+    from ycsbpy.webserver import Handler, Request, Response, Route
 
 __all__ = ["hot_routes"]
 
@@ -53,7 +53,7 @@ class _Hot:
     def regions(self, *, written: bool) -> Handler:
         """The handler of the hot Regions, by what is written or by what is read."""
 
-        def handler(request: Request) -> Answer:
+        def handler(request: Request) -> Response:
             wanted = self._wanted(request)
             stats = {store_id: each for store_id, each in self._reported().items() if store_id in wanted}
             return json_response(
@@ -92,14 +92,14 @@ class _Hot:
         shown |= dict.fromkeys(("total_flow_bytes", "total_flow_keys", "total_flow_query", "total_flow_cpu"), 0)
         return shown | {"regions_count": 0, "statistics": []}
 
-    def history(self, _request: Request) -> Answer:
+    def history(self, _request: Request) -> Response:
         return json_response({"history_hot_region": []})
 
-    def stores(self, _request: Request) -> Answer:
+    def stores(self, _request: Request) -> Response:
         shown = {
             name: {str(store_id): _rate(stats, name) for store_id, stats in self._reported().items()} for name in FLOWS
         }
         return json_response({name: rates for name, rates in shown.items() if rates})
 
-    def buckets(self, _request: Request) -> Answer:
+    def buckets(self, _request: Request) -> Response:
         return json_response({})

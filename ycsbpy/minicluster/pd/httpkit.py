@@ -7,7 +7,7 @@ import json
 import re
 from typing import Any, TypeAlias
 
-from ycsbpy.webserver import Answer, Request
+from ycsbpy.webserver import Request, Response
 
 __all__ = [
     "Json",
@@ -42,10 +42,10 @@ class RequestError(Exception):
         self.status = status
 
 
-def json_response(value: Json, *, status: int = 200, compact: bool = False) -> Answer:
+def json_response(value: Json, *, status: int = 200, compact: bool = False) -> Response:
     """A JSON response, formatted like PD's: indented, except for lists of Regions."""
     text = json.dumps(value, separators=(",", ":")) if compact else json.dumps(value, indent=2) + "\n"
-    return Answer(text, "application/json; charset=UTF-8", status)
+    return Response(text, "application/json; charset=UTF-8", status)
 
 
 def json_body(request: Request) -> dict[str, Json]:

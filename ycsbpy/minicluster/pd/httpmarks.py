@@ -9,7 +9,7 @@ from ycsbpy.minicluster.pd.httpkit import Json, RequestError, json_response, num
 
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
-    from ycsbpy.webserver import Answer, Request, Route
+    from ycsbpy.webserver import Request, Response, Route
 
 __all__ = ["resolved_routes", "safe_point_routes"]
 
@@ -38,7 +38,7 @@ class _Marks:
     def __init__(self, pd: Pd) -> None:
         self._state = pd.state
 
-    def safe_points(self, _request: Request) -> Answer:
+    def safe_points(self, _request: Request) -> Response:
         gc = self._state.gc
         services = gc.services()
         shown: Json = {
@@ -52,14 +52,14 @@ class _Marks:
             shown["min_service_gc_safe_point"] = lowest
         return json_response(shown | {"gc_safe_point": gc.safe_point})
 
-    def remove_safe_point(self, request: Request) -> Answer:
+    def remove_safe_point(self, request: Request) -> Response:
         try:
             self._state.gc.remove(request.parts["service"])
         except GcPointsError as error:
             raise RequestError(str(error), 500) from None
         return json_response("Delete service GC safepoint successfully.")
 
-    def resolved(self, request: Request) -> Answer:
+    def resolved(self, request: Request) -> Response:
         scope = request.query.get("scope", "")
         lowest, of_stores = self._state.watermarks.min_resolved, None
         if scope == "cluster":
@@ -73,7 +73,7 @@ class _Marks:
         shown = None if of_stores is None else {str(store_id): mark for store_id, mark in of_stores.items()}
         return self._answer(lowest, shown)
 
-    def resolved_of(self, request: Request) -> Answer:
+    def resolved_of(self, request: Request) -> Response:
         store_id = path_number(request, "id", "store")
         return self._answer(self._of_stores([store_id])[store_id], None)
 
@@ -82,7 +82,7 @@ class _Marks:
         return {store_id: self._state.watermarks.of_store(store_id, leading) for store_id in ids}
 
     @staticmethod
-    def _answer(lowest: int, of_stores: Json) -> Answer:
+    def _answer(lowest: int, of_stores: Json) -> Response:
         return json_response(
             {
                 "is_real_time": True,

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.pd.components import Pd
     from ycsbpy.minicluster.placement.view import RegionInfo
-    from ycsbpy.webserver import Answer, Request, Route
+    from ycsbpy.webserver import Request, Response, Route
 
 __all__ = ["operator_routes"]
 
@@ -99,7 +99,7 @@ class _Operators:
         self._pd = pd
         self._running = pd.coordinator.operators
 
-    def all(self, request: Request) -> Answer:
+    def all(self, request: Request) -> Response:
         kinds = request.values("kind")
         unknown = [kind for kind in kinds if kind not in (*KINDS, "waiting")]
         if unknown:
@@ -113,14 +113,14 @@ class _Operators:
             return json_response([_object(operator) for operator in chosen])
         return json_response([_describe(operator) for operator in chosen])
 
-    def one(self, request: Request) -> Answer:
+    def one(self, request: Request) -> Response:
         region_id = path_number(request, "id", "region")
         operator = self._pd.jobs.find_operator(region_id)
         if operator is None:
             raise RequestError("operator not found", 404)
         return json_response(f"status: {operator.status.name}, operator: {_describe(operator)}")
 
-    def records(self, request: Request) -> Answer:
+    def records(self, request: Request) -> Response:
         text = request.query.get("from", "0")
         since_s = number(text)
         if since_s is None:
@@ -128,20 +128,20 @@ class _Operators:
         since = since_s * NS_PER_SECOND
         return json_response([_describe(each) for each in self._running.records if each.finished_ns >= since])
 
-    def cancel(self, request: Request) -> Answer:
+    def cancel(self, request: Request) -> Response:
         region_id = path_number(request, "id", "region")
         if not self._running.cancel(region_id, self._pd.state.clock.wall_ns()):
             raise RequestError("operator not found", 404)
         return json_response("The pending operator is canceled.")
 
-    def cancel_all(self, _request: Request) -> Answer:
+    def cancel_all(self, _request: Request) -> Response:
         for region_id in list(self._running.running):
             self._running.cancel(region_id, self._pd.state.clock.wall_ns())
         return json_response("The operators are canceled.")
 
     # ---- creating ----
 
-    async def create(self, request: Request) -> Answer:
+    async def create(self, request: Request) -> Response:
         values = json_body(request)
         name = values.get("name")
         makers: dict[str, Callable[[Json], Operator]] = {
@@ -235,7 +235,7 @@ class _Operators:
             raise RequestError("keys must be a list of hexadecimal strings")
         return split(info, "admin-split-region", policy, [key_of(key, is_hex=True) for key in keys])
 
-    async def _scatter(self, values: Json) -> Answer:
+    async def _scatter(self, values: Json) -> Response:
         wanted = values.get("region_ids", values.get("regions_id", [values.get("region_id")]))
         region_ids = naturals(wanted)
         if region_ids is None:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.pd.components import Pd
     from ycsbpy.minicluster.placement.view import RegionInfo
-    from ycsbpy.webserver import Answer, Handler, Request, Route
+    from ycsbpy.webserver import Handler, Request, Response, Route
 
 __all__ = ["region_of", "region_problems", "region_routes"]
 
@@ -107,7 +107,7 @@ class _Regions:
         self._state = pd.state
 
     @staticmethod
-    def _list(regions: Iterable[RegionInfo]) -> Answer:
+    def _list(regions: Iterable[RegionInfo]) -> Response:
         shown = [httpjson.region(info) for info in regions]
         return json_response({"count": len(shown), "regions": shown}, compact=True)
 
@@ -127,13 +127,13 @@ class _Regions:
 
     # ---- one ----
 
-    def by_id(self, request: Request) -> Answer:
+    def by_id(self, request: Request) -> Response:
         region_id = path_number(request, "id", "region")
         if region_id == 0:
             raise RequestError("[PD:region:ErrRegionInvalidID]invalid region id")
         return json_response(httpjson.region(region_of(self._pd, region_id)), compact=True)
 
-    def by_key(self, request: Request) -> Answer:
+    def by_key(self, request: Request) -> Response:
         # The path is taken as it was sent: a key may hold an escaped slash, and bytes that are no text.
         escaped = request.path.partition("/region/key/")[2]
         key = unquote_to_bytes(escaped.replace("+", " "))
@@ -144,7 +144,7 @@ class _Regions:
             raise RequestError("[PD:region:ErrRegionNotFound]region %v not found", 404)
         return json_response(httpjson.region(info), compact=True)
 
-    def siblings(self, request: Request) -> Answer:
+    def siblings(self, request: Request) -> Response:
         info = region_of(self._pd, path_number(request, "id", "region"))
         before = self._state.regions.find_previous(info.region.start)
         after = self._state.regions.find(info.region.end) if info.region.end else None
@@ -152,30 +152,30 @@ class _Regions:
 
     # ---- many ----
 
-    def all(self, _request: Request) -> Answer:
+    def all(self, _request: Request) -> Response:
         return self._list(self._state.regions)
 
-    def count(self, _request: Request) -> Answer:
+    def count(self, _request: Request) -> Response:
         return json_response({"count": len(self._state.regions), "regions": None})
 
-    def on_store(self, request: Request) -> Answer:
+    def on_store(self, request: Request) -> Response:
         store_id = path_number(request, "id", "store")
         return self._list(info for info in self._state.regions if info.region.peer_on(store_id) is not None)
 
-    def from_key(self, request: Request) -> Answer:
+    def from_key(self, request: Request) -> Response:
         start, end = self._keys(request, "key", "end_key")
         return self._list(self._state.regions.scan(start, end, self._limit(request)))
 
     def top(self, name: str) -> Handler:
         """The handler of one of the lists of the largest."""
 
-        def handler(request: Request) -> Answer:
+        def handler(request: Request) -> Response:
             limit = max(self._limit(request), 0)
             return self._list(heapq.nlargest(limit, self._state.regions, key=TOP[name]))
 
         return handler
 
-    def check(self, request: Request) -> Answer:
+    def check(self, request: Request) -> Response:
         test = region_problems(self._pd).get(request.parts["what"])
         if test is None:
             raise RequestError(f"unknown check {request.parts['what']!r}", 404)
@@ -183,20 +183,20 @@ class _Regions:
 
     # ---- sums ----
 
-    def stats(self, request: Request) -> Answer:
+    def stats(self, request: Request) -> Response:
         start, end = self._keys(request, "start_key", "end_key")
         found = self._state.regions.scan(start, end)
         if "count" in request.query:
             return json_response(httpjson.region_stats([]) | {"count": len(found)})
         return json_response(httpjson.region_stats(found))
 
-    def histogram_of_sizes(self, request: Request) -> Answer:
+    def histogram_of_sizes(self, request: Request) -> Response:
         return self._histogram(request, 10, lambda info: info.size_mib)
 
-    def histogram_of_keys(self, request: Request) -> Answer:
+    def histogram_of_keys(self, request: Request) -> Response:
         return self._histogram(request, 10_000, lambda info: info.approximate_keys)
 
-    def _histogram(self, request: Request, least: int, size: Callable[[RegionInfo], int]) -> Answer:
+    def _histogram(self, request: Request, least: int, size: Callable[[RegionInfo], int]) -> Response:
         bound = number(request.query.get("bound", str(least)))
         if bound is None:
             raise RequestError(f"invalid bound {request.query['bound']!r}")
@@ -206,7 +206,7 @@ class _Regions:
             [{"start": step * bound, "end": (step + 1) * bound - 1, "count": counts[step]} for step in sorted(counts)]
         )
 
-    def holes(self, _request: Request) -> Answer:
+    def holes(self, _request: Request) -> Response:
         found: list[list[str]] = []
         reached: bytes | None = b""
         for info in self._state.regions:
@@ -217,7 +217,7 @@ class _Regions:
             found.append([reached.hex().upper(), ""])
         return json_response(found)
 
-    def replicated(self, request: Request) -> Answer:
+    def replicated(self, request: Request) -> Response:
         start, end = self._keys(request, "startKey", "endKey", is_hex=True)
         replicas = self._pd.coordinator.schedule.max_replicas
         regions = self._state.regions.scan(start, end)
@@ -231,7 +231,7 @@ class _Regions:
 
     # ---- changes ----
 
-    async def split(self, request: Request) -> Answer:
+    async def split(self, request: Request) -> Response:
         values = json_body(request)
         keys = values.get("split_keys")
         if not isinstance(keys, list) or not keys or not all(isinstance(key, str) for key in keys):
@@ -239,7 +239,7 @@ class _Regions:
         done = await self._pd.jobs.split([key_of(text, is_hex=True) for text in keys], _retries(values))
         return json_response({"processed-percentage": done.percentage, "regions-id": done.region_ids})
 
-    async def scatter(self, request: Request) -> Answer:
+    async def scatter(self, request: Request) -> Response:
         values = json_body(request)
         region_ids = naturals(values.get("regions_id"))
         if isinstance(values.get("start_key"), str) and isinstance(values.get("end_key"), str):
@@ -253,7 +253,7 @@ class _Regions:
             raise RequestError(str(error), 500) from None
         return json_response({"processed-percentage": done.percentage})
 
-    def accelerate(self, _request: Request) -> Answer:
+    def accelerate(self, _request: Request) -> Response:
         self._pd.coordinator.mark_changed()
         return json_response("Accelerate regions scheduling in a given range.")
 

@@ -8,7 +8,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.minicluster.pd.configuration import BALANCE_LEADER_BATCH, SCHEDULERS
 from ycsbpy.minicluster.pd.httpkit import Json, RequestError, amount, json_body, json_response, natural
 from ycsbpy.minicluster.pd.httpstores import store_limits
-from ycsbpy.webserver import Answer, Handler, Request, Route
+from ycsbpy.webserver import Handler, Request, Response, Route
 
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
@@ -49,7 +49,7 @@ class _Schedule:
 
     # ---- schedulers ----
 
-    def schedulers(self, request: Request) -> Answer:
+    def schedulers(self, request: Request) -> Response:
         schedule = self._pd.coordinator.schedule
         now = self._pd.state.clock.wall_ns()
         paused = [name for name, until in self._pd.coordinator.paused_until_ns.items() if until > now]
@@ -62,19 +62,19 @@ class _Schedule:
             return json_response([])
         return json_response([name for name in SCHEDULERS if name not in schedule.removed_schedulers])
 
-    def add_scheduler(self, request: Request) -> Answer:
+    def add_scheduler(self, request: Request) -> Response:
         name = json_body(request).get("name")
         if not isinstance(name, str) or name not in SCHEDULERS:
             raise RequestError("unknown scheduler" if isinstance(name, str) else "missing scheduler name")
         self._set_removed(self._pd.configuration.schedule.removed_schedulers - {name})
         return json_response("The scheduler is created.")
 
-    def remove_scheduler(self, request: Request) -> Answer:
+    def remove_scheduler(self, request: Request) -> Response:
         name = self._known(request)
         self._set_removed(self._pd.configuration.schedule.removed_schedulers | {name})
         return json_response("The scheduler is removed.")
 
-    def pause(self, request: Request) -> Answer:
+    def pause(self, request: Request) -> Response:
         name = request.parts["name"]
         if name != "all":
             self._known(request)
@@ -86,11 +86,11 @@ class _Schedule:
             self._pd.coordinator.paused_until_ns[each] = until
         return json_response("Pause or resume the scheduler successfully.")
 
-    def balance_leader(self, _request: Request) -> Answer:
+    def balance_leader(self, _request: Request) -> Response:
         batch = self._pd.coordinator.schedule.balance_leader_batch
         return json_response({"ranges": [{"start-key": "", "end-key": ""}], "batch": batch})
 
-    def set_balance_leader(self, request: Request) -> Answer:
+    def set_balance_leader(self, request: Request) -> Response:
         values = json_body(request)
         if "batch" not in values or values.keys() - {"batch"}:
             raise RequestError("Config item is not found.")
@@ -101,8 +101,8 @@ class _Schedule:
         self._pd.configure({BALANCE_LEADER_BATCH: values["batch"]})
         return json_response("Config is updated.")
 
-    def not_configurable(self, _request: Request) -> Answer:
-        return Answer("not implements")
+    def not_configurable(self, _request: Request) -> Response:
+        return Response("not implements")
 
     def _known(self, request: Request) -> str:
         name = request.parts["name"]
@@ -115,7 +115,7 @@ class _Schedule:
 
     # ---- configuration ----
 
-    def config(self, _request: Request) -> Answer:
+    def config(self, _request: Request) -> Response:
         member, state = self._pd.member, self._pd.state
         url = member.client_urls[0]
         facts = {
@@ -129,13 +129,13 @@ class _Schedule:
         }
         return json_response(self._pd.configuration.everything(facts, store_limits(self._pd)))
 
-    def cluster_version(self, _request: Request) -> Answer:
+    def cluster_version(self, _request: Request) -> Response:
         return json_response(self._pd.state.cluster_version)
 
     def section(self, name: str) -> Handler:
         """The handler of one section."""
 
-        def handler(_request: Request) -> Answer:
+        def handler(_request: Request) -> Response:
             return json_response(self._pd.configuration.section(name, store_limits(self._pd)))
 
         return handler
@@ -143,7 +143,7 @@ class _Schedule:
     def set_config(self, section: str) -> Handler:
         """The handler that takes settings, of one section or of any."""
 
-        def handler(request: Request) -> Answer:
+        def handler(request: Request) -> Response:
             self._pd.configure(json_body(request), section)
             return json_response("The config is updated.")
 
@@ -164,16 +164,16 @@ class _Schedule:
         }
         return rule | ({"location_labels": list(schedule.location_labels)} if schedule.location_labels else {})
 
-    def rules(self, request: Request) -> Answer:
+    def rules(self, request: Request) -> Response:
         return json_response([self._rule()] if request.parts.get("group", "pd") == "pd" else [])
 
-    def rule(self, request: Request) -> Answer:
+    def rule(self, request: Request) -> Response:
         if (request.parts["group"], request.parts["id"]) != ("pd", "default"):
             raise RequestError("rule not found", 404)
         return json_response(self._rule())
 
-    def placement_rule(self, _request: Request) -> Answer:
+    def placement_rule(self, _request: Request) -> Response:
         return json_response([{"group_id": "pd", "group_index": 0, "group_override": False, "rules": [self._rule()]}])
 
-    def label_rules(self, _request: Request) -> Answer:
+    def label_rules(self, _request: Request) -> Response:
         return json_response([])

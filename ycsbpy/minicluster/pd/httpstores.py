@@ -24,7 +24,7 @@ from ycsbpy.minicluster.placement.scores import leader_score, region_score
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
     from ycsbpy.minicluster.pd.state import StoreInfo
-    from ycsbpy.webserver import Answer, Request, Route
+    from ycsbpy.webserver import Request, Response, Route
 
 __all__ = ["store_limits", "store_routes"]
 
@@ -70,7 +70,7 @@ class _Stores:
 
     # ---- shown ----
 
-    def all(self, request: Request) -> Answer:
+    def all(self, request: Request) -> Response:
         texts = request.values("state")
         wanted = {number(text) for text in texts}
         if None in wanted:
@@ -82,7 +82,7 @@ class _Stores:
         ]
         return self._answer(chosen)
 
-    def in_state(self, request: Request) -> Answer:
+    def in_state(self, request: Request) -> Response:
         wanted = {name.lower() for name in request.values("state")}
         unknown = wanted - {name.lower() for name in STATE_NAMES}
         if unknown:
@@ -95,10 +95,10 @@ class _Stores:
         ]
         return self._answer(chosen)
 
-    def one(self, request: Request) -> Answer:
+    def one(self, request: Request) -> Response:
         return json_response(self._shapes([self._store(request)])[0])
 
-    def progress(self, request: Request) -> Answer:
+    def progress(self, request: Request) -> Response:
         removals, now = self._pd.coordinator.removals, self._state.clock.wall_ns()
         shown: Json
         if text := request.query.get("id", ""):
@@ -116,7 +116,7 @@ class _Stores:
             raise RequestError(f"[PD:progress:ErrProgressNotFound]no progress found for {what}", 404)
         return json_response(shown | found._asdict())
 
-    def _answer(self, chosen: list[StoreInfo]) -> Answer:
+    def _answer(self, chosen: list[StoreInfo]) -> Response:
         return json_response({"count": len(chosen), "stores": self._shapes(chosen)})
 
     def _shapes(self, stores: list[StoreInfo]) -> list[Json]:
@@ -147,7 +147,7 @@ class _Stores:
 
     # ---- changed ----
 
-    def take_offline(self, request: Request) -> Answer:
+    def take_offline(self, request: Request) -> Response:
         store = self._store(request)
         try:
             self._state.take_store_offline(store.meta.id, physically_destroyed=flagged(request, "force"))
@@ -157,7 +157,7 @@ class _Stores:
         self._pd.coordinator.mark_changed()
         return json_response("The store is set as Offline.")
 
-    def set_state(self, request: Request) -> Answer:
+    def set_state(self, request: Request) -> Response:
         store = self._store(request)
         wanted = request.query.get("state", "")
         try:
@@ -172,7 +172,7 @@ class _Stores:
         self._pd.coordinator.mark_changed()
         return json_response("The store's state is updated.")
 
-    def set_label(self, request: Request) -> Answer:
+    def set_label(self, request: Request) -> Response:
         store = self._store(request)
         labels = json_body(request)
         if not all(isinstance(value, str) for value in labels.values()):
@@ -181,7 +181,7 @@ class _Stores:
         self._pd.coordinator.mark_changed()
         return json_response("The store's label is updated.")
 
-    def set_weight(self, request: Request) -> Answer:
+    def set_weight(self, request: Request) -> Response:
         store = self._store(request)
         values = json_body(request)
         leader = amount(values.get("leader", store.leader_weight))
@@ -192,16 +192,16 @@ class _Stores:
         self._pd.coordinator.mark_changed()
         return json_response("The store's label is updated.")
 
-    def remove_tombstones(self, _request: Request) -> Answer:
+    def remove_tombstones(self, _request: Request) -> Response:
         self._state.remove_tombstones()
         return json_response("Remove tombstone successfully.")
 
     # ---- limits ----
 
-    def limits(self, _request: Request) -> Answer:
+    def limits(self, _request: Request) -> Response:
         return json_response(store_limits(self._pd))
 
-    def set_all_limits(self, request: Request) -> Answer:
+    def set_all_limits(self, request: Request) -> Response:
         rate, kinds = _limit(json_body(request))
         changes = {f"default-{kind}-limit": rate for kind in kinds}
         for kind in kinds:
@@ -209,7 +209,7 @@ class _Stores:
         self._pd.configure(changes)
         return json_response("Set store limit successfully.")
 
-    def set_limit(self, request: Request) -> Answer:
+    def set_limit(self, request: Request) -> Response:
         store = self._store(request)
         rate, kinds = _limit(json_body(request))
         for kind in kinds:
@@ -218,11 +218,11 @@ class _Stores:
 
     # ---- labels ----
 
-    def labels(self, _request: Request) -> Answer:
+    def labels(self, _request: Request) -> Response:
         found = {(key, value) for info in self._state.stores.values() for key, value in info.meta.labels}
         return json_response([{"key": key, "value": value} for key, value in sorted(found)])
 
-    def stores_with_label(self, request: Request) -> Answer:
+    def stores_with_label(self, request: Request) -> Response:
         name, value = request.query.get("name", ""), request.query.get("value", "")
         chosen = [
             info

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.store.timers import CALLS, LATCHES
 from ycsbpy.processes.cpus import usable_cpus
-from ycsbpy.webserver import Answer, Handler, json_answer, pages
+from ycsbpy.webserver import Handler, Response, json_response, pages
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -55,8 +55,8 @@ def handler(node: StoreNode, release: str, config: Mapping[str, Any] | None = No
     status = {"version": release, "store_id": identity.store_id, "cluster_id": identity.cluster_id, "status": "ok"}
     return pages(
         {
-            "/status": lambda _: json_answer(status),
-            "/config": lambda _: json_answer(config or {}),
-            "/metrics": lambda _: Answer("".join(_metrics(node)), "text/plain; version=0.0.4; charset=utf-8"),
+            "/status": lambda _: json_response(status),
+            "/config": lambda _: json_response(config or {}),
+            "/metrics": lambda _: Response("".join(_metrics(node)), "text/plain; version=0.0.4; charset=utf-8"),
         }
     )

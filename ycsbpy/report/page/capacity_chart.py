@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.capacity_curve import answer, higher_rate, rounded_rate
+from ycsbpy.report.capacity_curve import describe_capacity, higher_rate, rounded_rate
 from ycsbpy.report.chart import Band, Level, Line, Panel, render_chart
 
 if TYPE_CHECKING:
@@ -19,7 +19,9 @@ __all__ = ["capacity_section", "overlaid_curves"]
 def capacity_section(capacity: Capacity) -> str:
     """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""
     reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
-    notes = "\n".join(f"<p>{escape(line)}</p>" for line in (*answer(capacity)[1:], *higher_rate(capacity), *reasons))
+    notes = "\n".join(
+        f"<p>{escape(line)}</p>" for line in (*describe_capacity(capacity)[1:], *higher_rate(capacity), *reasons)
+    )
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 
 

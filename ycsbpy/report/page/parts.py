@@ -11,15 +11,15 @@ if TYPE_CHECKING:
 __all__ = ["heading", "page_title", "table", "verdict_list"]
 
 
-def heading(subject: str, answer: str, kind: str) -> str:
+def heading(subject: str, result: str, kind: str) -> str:
     """Render a page's heading: what was measured, and the result below it. ``kind`` is ``bad`` or ``good``."""
-    above = f"<p><b>{escape(subject)}</b></p>\n" if subject and subject != answer else ""
-    return f'{above}<h1 class="{kind}">{escape(answer)}</h1>'
+    above = f"<p><b>{escape(subject)}</b></p>\n" if subject and subject != result else ""
+    return f'{above}<h1 class="{kind}">{escape(result)}</h1>'
 
 
-def page_title(subject: str, answer: str, kind: str) -> str:
+def page_title(subject: str, result: str, kind: str) -> str:
     """Return the title for a browser tab. A bad result comes first, because a tab shows only the beginning."""
-    parts = (answer, subject) if kind == "bad" else (subject, answer)
+    parts = (result, subject) if kind == "bad" else (subject, result)
     return " · ".join(filter(None, dict.fromkeys(parts)))
 
 

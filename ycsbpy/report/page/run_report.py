@@ -11,7 +11,7 @@ from ycsbpy.measure.overview import columns_of
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.measure.window_index import index_of
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
-from ycsbpy.report.capacity_curve import answer
+from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.details import circumstances, details, overall_text
 from ycsbpy.report.document import other_warnings, write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
@@ -54,7 +54,7 @@ def run_report(document: Document) -> str:
     problems = [problem for problem in document.headlines if problem.exit_code]
     title = headline(measured) if measured is not None else "Nothing was measured"
     if document.capacity is not None:
-        title = answer(document.capacity)[0].rstrip(".")
+        title = describe_capacity(document.capacity)[0].rstrip(".")
     if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
         title = f"The cluster survived {counted(faults, 'fault')}: nothing was lost, and all checks passed"
     if problems:

@@ -60,20 +60,20 @@ def sweep_report(result: SweepResult) -> str:
         size += f" of {counted(len(result.variants), 'variant')}"
     subject, kind = _subject(result) or size, "bad" if result.exit_code else "good"
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
-    answer, verdicts = subject, result.verdicts
+    headline, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
-        answer = f"{failed} of {counted(len(result.points), 'run')} failed"
+        headline = f"{failed} of {counted(len(result.points), 'run')} failed"
     elif result.exit_code:
-        answer = "Unfinished sweep"
+        headline = "Unfinished sweep"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
-        answer, verdicts = verdicts[0], []
+        headline, verdicts = verdicts[0], []
     elif len(verdicts) == 1:
         without_names, _, _ = verdicts[0].rpartition(" (")  # the names follow in small print
         if 0 < len(without_names) <= _MAX_TITLE_CHARS:
-            answer = without_names
+            headline = without_names
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
-        heading(subject, answer, kind),
+        heading(subject, headline, kind),
         verdict_list(lines) if lines else "",
         *(f"<p>{escape(text)}</p>" for text in verdicts),
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
@@ -101,7 +101,7 @@ def sweep_report(result: SweepResult) -> str:
         if not result.is_sweep:
             parts.append(_over_dates(result.variants))
     parts.append(_setup(result))
-    return file_page(page_title(subject, answer, kind), "\n".join(filter(None, parts)))
+    return file_page(page_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
 
 def _table(cells: Sequence[Sequence[str]], kind: str, rare: Sequence[int] = ()) -> str:

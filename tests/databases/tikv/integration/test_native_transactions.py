@@ -11,7 +11,7 @@ from scripted_cluster import run
 from scripted_transactions import ScriptedTransactions, Settled, locked
 
 from ycsbpy._native.workload import DOMAIN_RUN
-from ycsbpy.databases.tikv.lock_questions import LockAnswer, LockState
+from ycsbpy.databases.tikv.lock_questions import LockResolution, LockState
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -216,10 +216,10 @@ def test_a_lock_that_disappears_soon_needs_no_question() -> None:
 @pytest.mark.parametrize(
     ("answer", "field"),
     [
-        (LockAnswer(LockState.IGNORED), "resolved_locks"),
-        (LockAnswer(LockState.COMMITTED), "committed_locks"),
-        (LockAnswer(LockState.REMOVED), ""),
-        (LockAnswer(LockState.ALIVE, 1), ""),
+        (LockResolution(LockState.IGNORED), "resolved_locks"),
+        (LockResolution(LockState.COMMITTED), "committed_locks"),
+        (LockResolution(LockState.REMOVED), ""),
+        (LockResolution(LockState.ALIVE, 1), ""),
     ],
 )
 @pytest.mark.parametrize(
@@ -232,7 +232,7 @@ def test_a_lock_that_disappears_soon_needs_no_question() -> None:
     ],
     ids=["read", "scan", "whole scan", "batch"],
 )
-def test_a_read_goes_on_as_the_resolver_says(answer: LockAnswer, field: str, kind: str, response: Any) -> None:
+def test_a_read_goes_on_as_the_resolver_says(answer: LockResolution, field: str, kind: str, response: Any) -> None:
     resolver = Settled(locks=[answer])
 
     def prepare(cluster: ScriptedTransactions) -> None:
@@ -250,7 +250,7 @@ def test_a_read_goes_on_as_the_resolver_says(answer: LockAnswer, field: str, kin
 
 
 def test_a_write_waits_until_the_lock_is_removed() -> None:
-    resolver = Settled(locks=[LockAnswer(LockState.ALIVE, 1), LockAnswer(LockState.REMOVED)])
+    resolver = Settled(locks=[LockResolution(LockState.ALIVE, 1), LockResolution(LockState.REMOVED)])
 
     def prepare(cluster: ScriptedTransactions) -> None:
         cluster.answer("Prewrite", *[prewrite_error(locked())] * 6)

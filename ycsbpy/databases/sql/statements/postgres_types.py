@@ -249,11 +249,11 @@ class _Choice:
         return start
 
     def _describe(self, types: Sequence[int]) -> Asking[_DescribeResult | None]:
-        answer = yield Question(self._statement.text, types)
-        if not isinstance(answer, str):
-            [described] = answer
+        response = yield Question(self._statement.text, types)
+        if not isinstance(response, str):
+            [described] = response
             return _DescribeResult(types, described[: len(types)], described[len(types) :])
-        self._last_error = answer
+        self._last_error = response
         if self._is_in_transaction:
             yield Question(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT)
         return None

@@ -73,9 +73,9 @@ async def wait_for_locks(
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
     for error in errors:
-        answer = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
-        if answer.state is LockState.ALIVE:
-            await pauses.wait(answer.pause_ms, error.locked, deadline)
+        response = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
+        if response.state is LockState.ALIVE:
+            await pauses.wait(response.pause_ms, error.locked, deadline)
             return True
     return False
 
@@ -117,7 +117,7 @@ class Commit:
         self._takes_latest_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
         self._latest_ts = 0
         self._prewrites: list[Call[kvrpcpb.PrewriteResponse]] = []
-        self._answers: list[kvrpcpb.PrewriteResponse] = []
+        self._prewrite_responses: list[kvrpcpb.PrewriteResponse] = []
         self._with_primary: Sequence[bytes] = ()
         """The keys that were locked together with the primary key."""
 
@@ -132,10 +132,10 @@ class Commit:
             return await self._settle_after_failure(
                 error, is_open=may_be_committed and any(c.may_have_run for c in self._prewrites)
             )
-        if commit_ts := self._answers[0].one_pc_commit_ts:
+        if commit_ts := self._prewrite_responses[0].one_pc_commit_ts:
             return commit_ts
-        if self._is_async and all(answer.min_commit_ts for answer in self._answers):
-            commit_ts = max(answer.min_commit_ts for answer in self._answers)
+        if self._is_async and all(response.min_commit_ts for response in self._prewrite_responses):
+            commit_ts = max(response.min_commit_ts for response in self._prewrite_responses)
             self._commit_in_background(self._keys, commit_ts)
             return commit_ts
         return await self._commit_primary()
@@ -147,13 +147,13 @@ class Commit:
         self._prewrites.append(call)
         pauses = Pauses(_FIRST_PAUSE_S)
         while True:
-            answer = await self._regions.run(call, group[0], self._deadline)
-            if not answer.errors:
+            response = await self._regions.run(call, group[0], self._deadline)
+            if not response.errors:
                 break
-            if any(error.locked.lock_version > self._start_ts for error in answer.errors) and not self._for_update_ts:
+            if any(error.locked.lock_version > self._start_ts for error in response.errors) and not self._for_update_ts:
                 raise CallFailed([Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD, "a later transaction has locked a key")])
-            await wait_for_locks(answer.errors, self._locks, self._start_ts, pauses, self._deadline)
-        self._answers.append(answer)
+            await wait_for_locks(response.errors, self._locks, self._start_ts, pauses, self._deadline)
+        self._prewrite_responses.append(response)
         if self._primary in group:
             self._with_primary = group
 
@@ -202,15 +202,15 @@ class Commit:
             while True:
                 commit_ts = await self._locks.timestamps.next(self._deadline)
                 try:
-                    answer = await self._commit(self._with_primary, commit_ts, calls, self._deadline)
+                    response = await self._commit(self._with_primary, commit_ts, calls, self._deadline)
                 except KeysSplitError:
                     self._with_primary = [self._primary]
                     continue
-                if not answer.error.HasField("commit_ts_expired"):
+                if not response.error.HasField("commit_ts_expired"):
                     break
-            if answer.HasField("error"):
+            if response.HasField("error"):
                 calls.clear()  # the store has decided, whatever became of earlier attempts
-                raise CallFailed([key_failure(answer.error)])
+                raise CallFailed([key_failure(response.error)])
         except CallFailed as error:
             return await self._settle_after_failure(error, is_open=any(call.may_have_run for call in calls))
         self._commit_in_background({*self._keys} - {*self._with_primary}, commit_ts)
@@ -248,6 +248,6 @@ class Commit:
                 raise CallFailed([LOST_ATTEMPT, *error.failures]) from None
             if commit_ts:
                 return commit_ts
-        elif self._answers or self._for_update_ts or any(call.may_have_run for call in self._prewrites):
+        elif self._prewrite_responses or self._for_update_ts or any(call.may_have_run for call in self._prewrites):
             self._locks.roll_back(self._start_ts, self._keys)
         raise CallFailed([failure._replace(proof=Proof.ATTEMPT_DEAD) for failure in error.failures]) from None

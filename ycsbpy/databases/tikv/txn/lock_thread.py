@@ -17,12 +17,12 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Sequence
 
-    from ycsbpy.databases.tikv.lock_questions import LockAnswer
+    from ycsbpy.databases.tikv.lock_questions import LockResolution
     from ycsbpy.databases.tikv.txn.client import TxnClient
 
 __all__ = ["LockThread"]
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 _CLOSED = "the phase has ended"
 
 
@@ -37,7 +37,7 @@ class LockThread:
         self._started: Future[tuple[asyncio.AbstractEventLoop, TxnClient, asyncio.Event]] = Future()
         self._running: set[Future[Any]] = set()
 
-    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockAnswer]:
+    def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockResolution]:
         parsed = kvrpcpb.LockInfo.FromString(lock)
         return self._ask(
             lambda client, until: client.locks.resolve(parsed, start_ts, until, is_write=is_write), seconds
@@ -60,8 +60,8 @@ class LockThread:
         thread.join()
 
     def _ask(
-        self, question: Callable[[TxnClient, float], Coroutine[Any, Any, Answer]], seconds: float
-    ) -> Future[Answer]:
+        self, question: Callable[[TxnClient, float], Coroutine[Any, Any, ResultT]], seconds: float
+    ) -> Future[ResultT]:
         with self._lock:
             if self._is_closed:
                 raise ClusterError(_CLOSED)
@@ -72,17 +72,17 @@ class LockThread:
                 self._thread.start()
             loop, client, _ = self._started.result()
 
-            async def ask() -> Answer:
+            async def ask() -> ResultT:
                 try:
                     return await question(client, asyncio.get_running_loop().time() + seconds)
                 except CallFailed as error:
                     last = error.failures[-1]
                     raise ClusterError(f"{last.name}: {last.detail}" if last.detail else last.name) from None
 
-            answer = asyncio.run_coroutine_threadsafe(ask(), loop)
-            self._running.add(answer)
-        answer.add_done_callback(self._running.discard)
-        return answer
+            future = asyncio.run_coroutine_threadsafe(ask(), loop)
+            self._running.add(future)
+        future.add_done_callback(self._running.discard)
+        return future
 
     async def _serve(self) -> None:
         try:

@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.tikv.errors import Failure, Proof, key_failure
-from ycsbpy.databases.tikv.lock_questions import LockAnswer, LockState
+from ycsbpy.databases.tikv.lock_questions import LockResolution, LockState
 from ycsbpy.databases.tikv.region_calls import Call, CallFailed
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -66,10 +66,10 @@ class Pauses:
         self._next_s = min(2 * self._next_s, self._max_s)
 
 
-def check_key_error(answer: Any) -> None:
+def check_key_error(response: Any) -> None:
     """Raise ``CallFailed`` if a response contains a ``KeyError``."""
-    if answer.HasField("error"):
-        raise CallFailed([key_failure(answer.error)])
+    if response.HasField("error"):
+        raise CallFailed([key_failure(response.error)])
 
 
 class Locks:
@@ -83,9 +83,9 @@ class Locks:
 
     async def close(self) -> None:
         """Wait for the background tasks as long as they make progress, then cancel the rest."""
-        answers = None
-        while self._background and answers != self.regions.answers:
-            answers = self.regions.answers
+        response_count = None
+        while self._background and response_count != self.regions.response_count:
+            response_count = self.regions.response_count
             await asyncio.wait(self._background, timeout=_LAST_S)
         for task in self._background:
             task.cancel()
@@ -102,18 +102,20 @@ class Locks:
         self._background.add(task)
         task.add_done_callback(self._background.discard)
 
-    async def resolve(self, lock: kvrpcpb.LockInfo, start_ts: int, deadline: float, *, is_write: bool) -> LockAnswer:
+    async def resolve(
+        self, lock: kvrpcpb.LockInfo, start_ts: int, deadline: float, *, is_write: bool
+    ) -> LockResolution:
         """Resolve a lock that blocks the transaction ``start_ts``, and return how to retry. See ``LockState``."""
         fate = await self._fate(lock, 0 if is_write else start_ts, deadline)
         if fate.rest_ms:
             if fate.is_pushed and not is_write:
-                return LockAnswer(LockState.IGNORED)
-            return LockAnswer(LockState.ALIVE, fate.rest_ms)
+                return LockResolution(LockState.IGNORED)
+            return LockResolution(LockState.ALIVE, fate.rest_ms)
         if is_write:
             await self._remove(lock, fate, deadline)
-            return LockAnswer(LockState.REMOVED)
+            return LockResolution(LockState.REMOVED)
         self.in_background(self._remove(lock, fate, background_deadline()))
-        return LockAnswer(LockState.COMMITTED if 0 < fate.commit_ts <= start_ts else LockState.IGNORED)
+        return LockResolution(LockState.COMMITTED if 0 < fate.commit_ts <= start_ts else LockState.IGNORED)
 
     async def settle(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
         """Determine whether one of this client's transactions was committed after a lost response, else roll it back.
@@ -205,18 +207,18 @@ class Locks:
                 )
 
             call = Call("KvCheckTxnStatus", kvrpcpb.CheckTxnStatusResponse, request)
-            answer = await self.regions.run(call, primary, deadline)
-            if answer.error.HasField("txn_not_found") and not must_end:
+            response = await self.regions.run(call, primary, deadline)
+            if response.error.HasField("txn_not_found") and not must_end:
                 return _Fate(rest_ms=max(1, rest_ms))
-            if answer.error.HasField("primary_mismatch") and is_pessimistic:
+            if response.error.HasField("primary_mismatch") and is_pessimistic:
                 return _Fate()
-            check_key_error(answer)
-            if not answer.lock_ttl:
-                return _Fate(answer.commit_version)
-            rest_ms = answer.lock_ttl - ms_between(start_ts, now)
-            if rest_ms >= 0 or not answer.lock_info.use_async_commit or is_forced:
-                return _Fate(rest_ms=max(1, rest_ms), is_pushed=answer.action == kvrpcpb.MinCommitTSPushed)
-            fate = await self._state_by_secondaries(answer.lock_info, deadline)
+            check_key_error(response)
+            if not response.lock_ttl:
+                return _Fate(response.commit_version)
+            rest_ms = response.lock_ttl - ms_between(start_ts, now)
+            if rest_ms >= 0 or not response.lock_info.use_async_commit or is_forced:
+                return _Fate(rest_ms=max(1, rest_ms), is_pushed=response.action == kvrpcpb.MinCommitTSPushed)
+            fate = await self._state_by_secondaries(response.lock_info, deadline)
             if fate is not None:
                 return fate
         raise AssertionError
@@ -234,11 +236,11 @@ class Locks:
                 return kvrpcpb.CheckSecondaryLocksRequest(keys=group, start_version=primary.lock_version)
 
             call = Call("KvCheckSecondaryLocks", kvrpcpb.CheckSecondaryLocksResponse, request, last=group[-1])
-            answer = await self.regions.run(call, group[0], deadline)
-            check_key_error(answer)
-            if len(answer.locks) < len(group):
-                decided.append(answer.commit_ts)
-            locks.extend(answer.locks)
+            response = await self.regions.run(call, group[0], deadline)
+            check_key_error(response)
+            if len(response.locks) < len(group):
+                decided.append(response.commit_ts)
+            locks.extend(response.locks)
 
         await self.regions.by_region(primary.secondaries, check)
         keys = (primary.primary_lock, *primary.secondaries)
@@ -279,9 +281,9 @@ class Locks:
             )
 
         call = Call("KVPessimisticRollback", kvrpcpb.PessimisticRollbackResponse, request)
-        answer = await self.regions.run(call, lock.key, deadline)
-        if answer.errors:
-            raise CallFailed([key_failure(answer.errors[0])])
+        response = await self.regions.run(call, lock.key, deadline)
+        if response.errors:
+            raise CallFailed([key_failure(response.errors[0])])
 
 
 def background_deadline() -> float:

@@ -55,13 +55,13 @@ class PessimisticLocks:
         pauses = Pauses(_FIRST_PAUSE_S)
         while True:
             call = Call("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._request(key))
-            answer = await self._locks.regions.run(call, key, self._deadline)
-            if not answer.errors:
-                return None if answer.not_founds and answer.not_founds[0] else answer.values[0]
-            if any(error.HasField("conflict") for error in answer.errors):  # a newer version exists by now
+            response = await self._locks.regions.run(call, key, self._deadline)
+            if not response.errors:
+                return None if response.not_founds and response.not_founds[0] else response.values[0]
+            if any(error.HasField("conflict") for error in response.errors):  # a newer version exists by now
                 self.for_update_ts = await self._locks.timestamps.next(self._deadline)
                 continue
-            is_held = await wait_for_locks(answer.errors, self._locks, self._start_ts, pauses, self._deadline)
+            is_held = await wait_for_locks(response.errors, self._locks, self._start_ts, pauses, self._deadline)
             if is_held and key < max(self.keys):
                 raise CallFailed([_DEADLOCK])
 

@@ -39,8 +39,8 @@ class Snapshot:
         def request() -> kvrpcpb.GetRequest:
             return kvrpcpb.GetRequest(context=self._context(), key=key, version=self.timestamp)
 
-        answer = await self._run(Call("KvGet", kvrpcpb.GetResponse, request), key)
-        return None if answer.not_found else answer.value
+        response = await self._run(Call("KvGet", kvrpcpb.GetResponse, request), key)
+        return None if response.not_found else response.value
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         """Return the values of the keys that exist."""
@@ -51,8 +51,8 @@ class Snapshot:
                 return kvrpcpb.BatchGetRequest(context=self._context(), keys=group, version=self.timestamp)
 
             call = Call("KvBatchGet", kvrpcpb.BatchGetResponse, request, last=group[-1])
-            answer = await self._run(call, group[0])
-            values.update(await self._without_locks(answer.pairs))
+            response = await self._run(call, group[0])
+            values.update(await self._without_locks(response.pairs))
 
         await self._locks.regions.by_region(keys, get)
         return values
@@ -76,13 +76,13 @@ class Snapshot:
                 key_only=keys_only,
             )
             call = Call("KvScan", kvrpcpb.ScanResponse, request)
-            answer, rest = await self._locks.regions.run_scan(call, start, end, self._deadline, reverse=reverse)
-            if answer.HasField("error"):
-                await self._get_past_lock(answer.error, pauses)
+            response, rest = await self._locks.regions.run_scan(call, start, end, self._deadline, reverse=reverse)
+            if response.HasField("error"):
+                await self._get_past_lock(response.error, pauses)
                 continue
-            pairs += await self._without_locks(answer.pairs)
-            if len(answer.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
-                last = _key(answer.pairs[-1])
+            pairs += await self._without_locks(response.pairs)
+            if len(response.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
+                last = _key(response.pairs[-1])
                 rest = (start, last) if reverse else (last + b"\0", end)
             start, end = rest
         if keys_only:  # those that were locked were read with their values
@@ -96,10 +96,10 @@ class Snapshot:
         """Send a read, and retry while the whole request fails because of a lock."""
         pauses = Pauses(_FIRST_PAUSE_S)
         while True:
-            answer = await self._locks.regions.run(call, key, self._deadline)
-            if not answer.HasField("error"):
-                return answer
-            await self._get_past_lock(answer.error, pauses)
+            response = await self._locks.regions.run(call, key, self._deadline)
+            if not response.HasField("error"):
+                return response
+            await self._get_past_lock(response.error, pauses)
 
     async def _without_locks(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
         """Return the keys and values of a response, re-reading each key that was locked."""
@@ -119,10 +119,10 @@ class Snapshot:
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
         lock = error.locked
-        answer = await self._locks.resolve(lock, self.timestamp, self._deadline, is_write=False)
-        if answer.state is LockState.ALIVE:
-            await pauses.wait(answer.pause_ms, lock, self._deadline)
-        elif answer.state is LockState.COMMITTED:
+        response = await self._locks.resolve(lock, self.timestamp, self._deadline, is_write=False)
+        if response.state is LockState.ALIVE:
+            await pauses.wait(response.pause_ms, lock, self._deadline)
+        elif response.state is LockState.COMMITTED:
             self._committed.add(lock.lock_version)
         else:
             self._ignored.add(lock.lock_version)

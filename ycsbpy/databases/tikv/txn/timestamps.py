@@ -28,7 +28,7 @@ MAX_TS = 2**64 - 1
 _COUNTER_BITS = 18
 _MAX_BATCH_SIZE = 10_000
 """The maximum number of timestamps in one request."""
-_ANSWER_S = 3.0
+_RESPONSE_TIMEOUT_S = 3.0
 _FIRST_PAUSE_S = 0.01
 _MAX_BACKOFF_S = 0.5
 
@@ -82,7 +82,7 @@ class Timestamps:
         while self._waiting:
             group, self._waiting = self._waiting[:_MAX_BATCH_SIZE], self._waiting[_MAX_BATCH_SIZE:]
             try:
-                async with asyncio.timeout(_ANSWER_S):
+                async with asyncio.timeout(_RESPONSE_TIMEOUT_S):
                     last = await self._ask(len(group))
             except (ClusterError, grpc.aio.AioRpcError, grpc.aio.UsageError, asyncio.InvalidStateError) as error:
                 self._problem = str(getattr(error, "details", lambda: None)() or error)
@@ -113,12 +113,12 @@ class Timestamps:
             self._stream = method()
         header = pdpb.RequestHeader(cluster_id=self._client.cluster_id)
         await self._stream.write(pdpb.TsoRequest(header=header, count=count))
-        answer = await self._stream.read()
-        if answer is grpc.aio.EOF:
+        response = await self._stream.read()
+        if response is grpc.aio.EOF:
             raise ClusterError("PD has closed the stream of timestamps")
-        if answer.header.error.type:
-            raise ClusterError(answer.header.error.message)
-        return int(answer.timestamp.physical << _COUNTER_BITS) + int(answer.timestamp.logical)
+        if response.header.error.type:
+            raise ClusterError(response.header.error.message)
+        return int(response.timestamp.physical << _COUNTER_BITS) + int(response.timestamp.logical)
 
     async def _disconnect(self) -> None:
         channel, self._channel, self._stream = self._channel, None, None
