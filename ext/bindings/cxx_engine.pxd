@@ -118,7 +118,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t turn
         uint64_t lock_ts
 
-    cdef cppclass LockQuestion:
+    cdef cppclass LockQuery:
         LockTicket ticket
         uint64_t start_ts
         string lock
@@ -209,10 +209,10 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         Learnt learn(string_view, uint32_t) except +
         void set_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +
-        Wanted questions(int64_t) except +
+        Wanted pd_queries(int64_t) except +
         void on_response(string) except +
         void set_pd_leader(const string&, uint64_t) except +
-        optional[LockQuestion] lock_question(int64_t) except +
+        optional[LockQuery] take_lock_query(int64_t) except +
         void complete_lock_query(LockResolution) except +
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +

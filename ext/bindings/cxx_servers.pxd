@@ -24,7 +24,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::loop" nog
 
 
 cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" nogil:
-    cdef cppclass Ask:
+    cdef cppclass QueryCallback:
         pass
 
     cdef cppclass ServerPlan(PhasePlan):
@@ -51,7 +51,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions, retries
 
     cdef cppclass CxxServerEngine "ycsbpy::servers::ServerEngine"(CxxPhaseEngine):
-        CxxServerEngine(const ServerPlan&, const CxxOperationSource&, Ask) except +
+        CxxServerEngine(const ServerPlan&, const CxxOperationSource&, QueryCallback) except +
         void add(uint32_t, uint32_t, uint64_t, CxxWire&, const vector[string]&) except +
         int lost_fd()
         vector[uint64_t] take_lost() except +

@@ -4,7 +4,7 @@
 from posix.time cimport CLOCK_MONOTONIC, clock_gettime, timespec
 
 
-cdef enum Asked:  # determines how a call's result is counted
+cdef enum CallCategory:  # determines how a call's result is counted
     VALUE
     VALUES
     PAIRS
@@ -186,54 +186,54 @@ cdef class DbCalls:
         self.count_written(size)
         return call
 
-    cdef _Call on_keys(self, str name, awaitable, Asked asked, subject, int writes):
-        cdef _Call call = self.begun(awaitable, asked, subject, writes)
+    cdef _Call on_keys(self, str name, awaitable, CallCategory category, subject, int writes):
+        cdef _Call call = self.begun(awaitable, category, subject, writes)
         call.counts = self.tally().calls_named(name)
         if call.counts.needs_places:
             call.counts.needs_places = self._record_call_site(call.counts.places, call.counts.count)
         return call
 
-    cdef _Call begun(self, awaitable, Asked asked, subject, int writes):
+    cdef _Call begun(self, awaitable, CallCategory category, subject, int writes):
         cdef _Call call = _Call.__new__(_Call)
         call.db = self
         call.awaitable = awaitable
-        call.asked = asked
+        call.category = category
         call.subject = subject
         call.writes = writes
         self._open += 1
         return call
 
-    cdef int count_result(self, Asked asked, subject, response) except -1:
+    cdef int count_result(self, CallCategory category, subject, response) except -1:
         cdef Sums* sums = &self._tally.sums
-        if asked == VALUE and response is None:
+        if category == VALUE and response is None:
             sums.keys_absent += 1
-        elif asked == VALUE:
+        elif category == VALUE:
             sums.keys_found += 1
             sums.bytes_read += size_of(subject) + size_of(response)
-        elif asked == VALUES:
+        elif category == VALUES:
             sums.keys_found += len(response)
             sums.bytes_read += size_of_pairs(response)
             if len(response) < len(subject):
                 sums.keys_absent += len(set(subject)) - len(response)
-        elif asked == PAIRS:
+        elif category == PAIRS:
             sums.keys_found += len(response)
             sums.keys_absent += not response
             for key, value in response:
                 sums.bytes_read += size_of(key) + size_of(value)
-        elif asked == ROWS:
+        elif category == ROWS:
             if len(response) != 0:
                 sums.keys_found += len(response)
                 sums.bytes_read += <size_t> response._bytes_read
             elif response._is_query:
                 sums.keys_absent += 1
             self.count_written(response._bytes_written)
-        elif asked == SWAP:
+        elif category == SWAP:
             sums.swaps += 1
             if response[0]:
                 sums.bytes_written += <size_t> subject
             else:
                 sums.lost_swaps += 1
-        elif asked == WRITE:
+        elif category == WRITE:
             self.count_written(subject)
         return 0
 
@@ -280,7 +280,7 @@ cdef class _Call(_Relay):
     cdef object awaitable
     cdef object subject
     cdef tuple values  # a statement's parameters, until its retries begin
-    cdef Asked asked
+    cdef CallCategory category
     cdef int writes
     cdef _KeyCalls counts  # None for statements and commands, which their sessions count
     cdef int64_t began_ns
@@ -288,7 +288,7 @@ cdef class _Call(_Relay):
     cdef object begin(self):
         cdef Tally tally = self.db.tally()
         self.db._writes += self.writes
-        if self.asked != OTHER_CALLS:
+        if self.category != OTHER_CALLS:
             tally.sums.calls += 1
             self.db.begin_waiting()
         if self.counts is not None:
@@ -297,8 +297,8 @@ cdef class _Call(_Relay):
         return awaitable
 
     cdef object on_result(self, response):
-        self.db.count_result(self.asked, self.subject, response)
-        if self.asked == SWAP:
+        self.db.count_result(self.category, self.subject, response)
+        if self.category == SWAP:
             response = response[0]
         self.end(False)
         return response
@@ -315,7 +315,7 @@ cdef class _Call(_Relay):
         if self.counts is not None:
             self.counts.record_call(self.began_ns, has_failed)
         self.db._open -= 1
-        if self.asked != OTHER_CALLS:
+        if self.category != OTHER_CALLS:
             self.db.end_waiting()
 
 

@@ -28,7 +28,7 @@ from cxx_engine cimport (
     ErrorRow,
     Learnt,
     LockResolution,
-    LockQuestion,
+    LockQuery,
     LockState,
     LockTicket,
     LostStore,
@@ -49,7 +49,7 @@ from cxx_engine cimport (
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
 from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHead, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    Ask, ByteStream, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsRules, make_tls,
+    QueryCallback, ByteStream, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsRules, make_tls,
 )
 
 
@@ -134,11 +134,11 @@ cdef class Engine(PhaseEngine):
     def stores_without_address(self):
         return self.checked().stores_without_address()
 
-    def questions(self, int64_t wait_ns):
+    def pd_queries(self, int64_t wait_ns):
         cdef CxxEngine* engine = self.checked()
         cdef Wanted wanted
         with nogil:
-            wanted = engine.questions(wait_ns)
+            wanted = engine.pd_queries(wait_ns)
         ranges = [(<bytes> one.start, <bytes> one.end) for one in joined(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
@@ -148,23 +148,23 @@ cdef class Engine(PhaseEngine):
     def set_pd_leader(self, str address not None, uint64_t cluster_id):
         self.checked().set_pd_leader(address.encode(), cluster_id)
 
-    def lock_question(self, int64_t wait_ns):
+    def take_lock_query(self, int64_t wait_ns):
         cdef CxxEngine* engine = self.checked()
-        cdef optional[LockQuestion] taken
+        cdef optional[LockQuery] taken
         with nogil:
-            taken = engine.lock_question(wait_ns)
+            taken = engine.take_lock_query(wait_ns)
         if not taken.has_value():
             return None
-        cdef LockQuestion question = taken.value()
-        cdef LockTicket ticket = question.ticket
+        cdef LockQuery query = taken.value()
+        cdef LockTicket ticket = query.ticket
         return (
             (ticket.thread, ticket.client, ticket.turn, ticket.lock_ts),
-            question.start_ts,
-            <bytes> question.lock,
-            question.is_write,
-            <bytes> question.primary,
-            <list> question.keys,
-            question.deadline_ns,
+            query.start_ts,
+            <bytes> query.lock,
+            query.is_write,
+            <bytes> query.primary,
+            <list> query.keys,
+            query.deadline_ns,
         )
 
     def complete_lock_query(self, ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""):

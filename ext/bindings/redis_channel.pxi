@@ -80,7 +80,7 @@ cdef class RedisChannel(Channel):
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []
         self.open(wire, fd, server, max_bytes)
 
-    def ask(self, bytes commands not None, Py_ssize_t count):
+    def send_commands(self, bytes commands not None, Py_ssize_t count):
         if not self.is_open:
             raise self.errors.lost("connection_lost", "the connection was closed", False)
         cdef Exchange exchange = Exchange.__new__(Exchange)

@@ -18,7 +18,7 @@ cdef extern from *:
         };
     }
     """
-    Ask ask_through(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
+    QueryCallback ask_through(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
 
 
 cdef list encoded(words):
@@ -30,12 +30,12 @@ cdef list encoded(words):
     return result
 
 
-cdef cbool call_python_handler(void* function, const vector[string]& question, vector[string]& words) noexcept with gil:
+cdef cbool call_python_handler(void* function, const vector[string]& query, vector[string]& words) noexcept with gil:
     cdef vector[string] reply
     cdef list asked
     cdef cbool is_answered = True
     try:
-        asked = question
+        asked = query
         reply = encoded((<object> function)(asked))
     except BaseException as error:
         reply = [repr(error).encode(errors="replace")]

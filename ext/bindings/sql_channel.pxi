@@ -96,7 +96,7 @@ cdef class SqlChannel(Channel):
     cdef int64_t sent_ns
     cdef bint is_reversible  # whether the current statement cannot commit anything
     cdef bint was_in_transaction  # when the current statement was sent
-    cdef object questions  # generator of the queries that look up the current statement's parameter types
+    cdef object type_queries  # generator of the queries that look up the current statement's parameter types
     cdef object lookup  # the future that other connections wait for, while this connection looks up types
     cdef object lookup_timer  # while this connection waits for the lookup of another connection
     cdef str problem  # why the connection was closed
@@ -188,8 +188,8 @@ cdef class SqlChannel(Channel):
         types = self.current.statement.types
         if types is not None and types.lookup is None:
             self.lookup = types.lookup = self.loop.create_future()
-        self.questions = self.current.questions_about_types(self.was_in_transaction)
-        self.ask_next(None)
+        self.type_queries = self.current.make_type_queries(self.was_in_transaction)
+        self.send_next_type_query(None)
 
     cdef end_lookup(self):
         if self.lookup is not None:
@@ -212,14 +212,14 @@ cdef class SqlChannel(Channel):
         else:
             self.send_output()
 
-    cdef ask_next(self, answer):
+    cdef send_next_type_query(self, answer):
         """Send the next query that looks up parameter types, or the statement itself after the last query."""
         cdef StatementCodec* codec = self.codec.get()
         cdef size_t place
         try:
-            text, types = self.questions.send(answer)
+            text, types = self.type_queries.send(answer)
         except StopIteration:
-            self.questions = None
+            self.type_queries = None
             self.end_lookup()
             self.current.take_types()
             return self.send_current()
@@ -242,7 +242,7 @@ cdef class SqlChannel(Channel):
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):
             return False
-        self.ask_next(code or rows_of(reply))
+        self.send_next_type_query(code or rows_of(reply))
         return True
 
     def _finish(self):
@@ -262,7 +262,7 @@ cdef class SqlChannel(Channel):
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:
             return
-        if self.questions is not None and self.handle_type_reply(reply):
+        if self.type_queries is not None and self.handle_type_reply(reply):
             return
         if self.codec.get().displaced != 0:
             self.errors.displaced(self.server, self.codec.get().displaced)
@@ -293,7 +293,7 @@ cdef class SqlChannel(Channel):
             error = self.errors.refused(self.server, code, text, self.is_reversible, effect)
             if error is None:
                 self.lose("connection_lost", text)
-            elif reply.has_run and self.questions is None and self.current.statement.effect == UNKNOWN_EFFECT:
+            elif reply.has_run and self.type_queries is None and self.current.statement.effect == UNKNOWN_EFFECT:
                 return self.errors.refused_midway(error, self.current.statement.text, self.was_in_transaction)
             return error
         return None
@@ -312,7 +312,7 @@ cdef class SqlChannel(Channel):
     cdef settle(self, Request request, error):
         """Record the latency and the outcome of the current statement, and make the connection idle."""
         self.end_lookup()
-        self.current = self.questions = None
+        self.current = self.type_queries = None
         self.deadline_ns = 0
         request.statement.counts.record_call(now_ns() - self.sent_ns, error is not None)
         if error is not None:

@@ -100,7 +100,7 @@ cdef class SqlStatement:
         if self.shapes is not None and has_rare_value(values) and (shaped := self.shapes.fit(values)) is not None:
             request = (<SqlStatement?> shaped[0]).request(shaped[1], limit_ns, guard)
             request.origin = self
-            if self.shapes.must_ask:
+            if self.shapes.needs_column_types:
                 request.unfitted = values
             return request
         request = Request.__new__(Request)
@@ -208,7 +208,7 @@ cdef class Request(_Future):
 
     cdef bint fit_again(self) except -1:
         """Rewrite the statement for its values using MySQL's column types. Return false if those are not known yet."""
-        if self.origin.shapes.must_ask:
+        if self.origin.shapes.needs_column_types:
             return False
         cdef Request fitted = self.origin.request(self.unfitted, self.limit_ns, self.guard)
         self.statement, self.values, self.converted = fitted.statement, fitted.values, fitted.converted
@@ -216,9 +216,9 @@ cdef class Request(_Future):
         self.unfitted = None
         return True
 
-    cdef object questions_about_types(self, bint is_in_transaction):
+    cdef object make_type_queries(self, bint is_in_transaction):
         if self.unfitted is not None:
-            return self.origin.shapes.ask_about_columns()
+            return self.origin.shapes.fetch_column_types()
         cdef size_t place
         cdef SqlStatement statement = self.statement
         kinds = [(statement.origins[place], self.parameters[place].kind) for place in range(self.parameters.size())]

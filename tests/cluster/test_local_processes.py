@@ -60,7 +60,7 @@ class FakeChild:
     def __init__(self, pid: int, log: Path) -> None:
         self.pid, self.log, self.returncode = pid, log, cast("int | None", None)
 
-    def ask_to_stop(self) -> None:
+    def request_stop(self) -> None:
         pass
 
     def stop(self, _grace_s: float = 5.0) -> int:

@@ -36,7 +36,7 @@ inline WorkloadSpec workload() {
 
 struct Setup {
     std::function<std::unique_ptr<servers::Codec>(servers::Context&)> codec;
-    servers::Ask response;  ///< for all topics but errors, which are failures that are named by their code
+    servers::QueryCallback response;  ///< for all topics but errors, which are failures that are named by their code
     Words login = {};
     WorkloadSpec spec = workload();
 };
@@ -47,9 +47,8 @@ class Rig {
     explicit Rig(const Setup& setup)
         : _source(setup.spec),
           _context(_source, _violations,
-                   [response = setup.response](const Words& question) {
-                       return question.at(0) == "error" ? Words{question.at(1), question.at(2), "2", "0"}
-                                                        : response(question);
+                   [response = setup.response](const Words& query) {
+                       return query.at(0) == "error" ? Words{query.at(1), query.at(2), "2", "0"} : response(query);
                    }),
           _codec(setup.codec(_context)),
           _session(_codec->open(setup.login)) {}

@@ -550,15 +550,15 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
 /// then ask again, and do not report that PD knows no leader.
 void a_forgotten_region_is_no_failed_attempt() {
     World world;
-    int questions = 0;
+    int pd_queries = 0;
     const Ran ran = run_with(world, plan_of(4, 20, 0), [&](Shared& shared, const Wanted&) {
         tell(shared.regions, local(world.port()));
-        if (++questions <= 2) {  // the first one comes before the clients start
+        if (++pd_queries <= 2) {  // the first one comes before the clients start
             const std::string key = "usertable:user1";
             CHECK(shared.regions.forget(key, shared.regions.latest().first->find(key)->revision));
         }
     });
-    CHECK(questions == 3 && ran.samples.size() == 20 && ran.errors == 0 && ran.attempts.empty());
+    CHECK(pd_queries == 3 && ran.samples.size() == 20 && ran.errors == 0 && ran.attempts.empty());
 }
 
 /// A store takes longer than a second for each request. It answers PINGs, so it is not reported as lost, and PD is not

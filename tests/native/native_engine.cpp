@@ -84,7 +84,7 @@ Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, co
     engine.start(loop::now_ns(), -1);
     std::thread guide([&] {
         while (engine.is_running()) {
-            if (!engine.questions(10'000'000).empty()) {
+            if (!engine.pd_queries(10'000'000).empty()) {
                 tell(engine.regions(), address);
                 engine.set_pd_leader(address, 1);
                 engine.on_response("");
@@ -308,7 +308,7 @@ void a_lost_connection_is_no_question_for_pd() {
     engine.start(loop::now_ns(), -1);
     engine.join();
     CHECK(engine.totals().recorded == 3'000 && engine.attempts().contains("connection_lost"));
-    CHECK(engine.questions(0).empty());
+    CHECK(engine.pd_queries(0).empty());
     stores.stop();
     server.join();
 }

@@ -16,15 +16,15 @@ using Values = std::vector<std::optional<std::string>>;
 /// A statement has at most two keys or rows. Without batches, the one for reads is prepared at once.
 template <class Session>
 Setup sql_setup(bool is_batch, std::size_t max_prepared) {
-    const auto response = [=](const Words& question) {
-        if (question[0] == "settings") {
+    const auto response = [=](const Words& query) {
+        if (query[0] == "settings") {
             return Words{"0", is_batch ? "1" : "0", "2", "2", std::to_string(max_prepared), "40000000"};
         }
-        std::string text = question[0] == "insert" ? "INSERT" : "SELECT";
-        text = question[0] == "update" ? "UPDATE" : text;
-        text = question[0] == "delete" ? "DELETE" : text;
-        for (std::size_t i = 1; i < question.size(); ++i) {
-            text += " " + question[i];
+        std::string text = query[0] == "insert" ? "INSERT" : "SELECT";
+        text = query[0] == "update" ? "UPDATE" : text;
+        text = query[0] == "delete" ? "DELETE" : text;
+        for (std::size_t i = 1; i < query.size(); ++i) {
+            text += " " + query[i];
         }
         return Words{text};
     };

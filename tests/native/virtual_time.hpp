@@ -180,7 +180,7 @@ class World {
     }
 
     [[nodiscard]] bool question_was_answered() {
-        engine::Wanted wanted = _shared->questions_due(0);
+        engine::Wanted wanted = _shared->take_due_pd_queries(0);
         if (wanted.empty()) {
             return false;
         }
@@ -197,7 +197,7 @@ class World {
     void go_on(std::int64_t deadline_ns) {
         std::int64_t next = deadline_ns;
         for (const std::int64_t other :
-             {_store_due_ns, _shared->questions.due_ns(), is_stalled() ? _stall.to : _stall.from}) {
+             {_store_due_ns, _shared->pd_queries.due_ns(), is_stalled() ? _stall.to : _stall.from}) {
             if (other > _now_ns && (next < 0 || other < next)) {
                 next = other;
             }

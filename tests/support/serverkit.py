@@ -89,7 +89,7 @@ def impatient_session_on(server: Server, name: str, /, **properties: object) -> 
 def ask(server, table, question):
     """Await ``question(driver, opened_table)`` on a connection of its own."""
     config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))
-    return existing_table.ask(server.database, config, None, question, None)
+    return existing_table.query_table(server.database, config, None, question, None)
 
 
 def notes(server, table):

@@ -298,7 +298,7 @@ class RedisChannel(Channel):
     """
 
     def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any) -> None: ...
-    def ask(self, commands: bytes, count: int) -> Exchange:
+    def send_commands(self, commands: bytes, count: int) -> Exchange:
         """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""
 
     def close_when_idle(self) -> None: ...

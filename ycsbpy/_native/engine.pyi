@@ -1,6 +1,6 @@
 """The native engines, which run one phase of a workload on threads that do not need the GIL.
 
-The TiKV engine does not query PD for routing. Until the phase ends, the caller must poll ``Engine.questions`` and fetch
+The TiKV engine does not query PD for routing. Until the phase ends, the caller must poll ``Engine.pd_queries`` and fetch
 the results from PD. The engine for other servers opens no connections; the caller must ``add`` them.
 """
 
@@ -170,7 +170,7 @@ class Engine(PhaseEngine):
       Without the second, no client certificate is sent.
     - ``transactions``: ``None`` for raw commands, or (allow one-phase commit, allow async commit, maximum retries after
       write conflicts) to run each operation or batch as a transaction. The caller must then also call ``set_pd_leader``
-      and poll ``lock_question``.
+      and poll ``take_lock_query``.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
     certificate is invalid, or if TLS is needed and ``HAS_TLS`` is false.
@@ -208,7 +208,7 @@ class Engine(PhaseEngine):
     def stores_without_address(self) -> list[int]:
         """Return the ids of the stores that lead Regions but whose address is unknown."""
 
-    def questions(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
+    def pd_queries(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
         """Return the routing information that the engine needs from PD, waiting up to ``wait_ns`` for a request.
 
         The result is (sorted key ranges whose Regions are needed, stores whose addresses may have changed, whether to
@@ -225,7 +225,7 @@ class Engine(PhaseEngine):
     def set_pd_leader(self, address: str, cluster_id: int) -> None:
         """Set the PD member from which timestamps are requested."""
 
-    def lock_question(
+    def take_lock_query(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
         """Return the engine's next request to resolve a lock or a transaction's outcome.
@@ -244,7 +244,7 @@ class Engine(PhaseEngine):
         commit_ts: int = 0,
         problem: str = "",
     ) -> None:
-        """Report the result of a request from ``lock_question`` to the engine.
+        """Report the result of a request from ``take_lock_query`` to the engine.
 
         ``state`` is a ``LockState``, or ``None`` if resolving failed with the error ``problem``. If the request had no
         lock, any ``state`` means that the transaction was resolved with this ``commit_ts``.

@@ -175,8 +175,8 @@ def _check_for_loose_secrets(words: list[str]) -> None:
             raise UsageError(f"{flag} {masked_unless_name(name)}: write name=value, without spaces around =")
 
 
-def _version(ctx: click.Context, _parameter: click.Parameter, asked: bool) -> None:
-    if asked and not ctx.resilient_parsing:
+def _version(ctx: click.Context, _parameter: click.Parameter, requested: bool) -> None:
+    if requested and not ctx.resilient_parsing:
         from ycsbpy.cli.system_info import version_lines
 
         click.echo("\n".join(version_lines()))

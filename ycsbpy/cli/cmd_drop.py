@@ -31,8 +31,8 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
     """
     from ycsbpy.commands import drop as dropping
 
-    def confirm(question: str) -> None:
-        if not click.confirm(question, err=True):
+    def confirm(prompt: str) -> None:
+        if not click.confirm(prompt, err=True):
             raise RunError("nothing was deleted")
 
     def say(line: str) -> None:

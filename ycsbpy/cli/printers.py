@@ -49,14 +49,14 @@ def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool
     The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
     ``summary`` is combined with another format.
     """
-    form_given = _has_asked_for_format(job)
+    form_given = _has_explicit_format(job)
     if summary and form_given:
         raise UsageError("--summary: another format is set for standard output; leave one of them out")
     kind = ForPeople if summary or (sys.stdout.isatty() and not form_given) else ForPrograms
     return kind(job, line, verbose=verbose)
 
 
-def _has_asked_for_format(job: Job) -> bool:
+def _has_explicit_format(job: Job) -> bool:
     return job.config.was_set("outputstyle") or job.outputs.stdout_is_data or not job.outputs.summary
 
 
@@ -217,7 +217,7 @@ class ForPrograms(Printer):
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
         )
-        if has_metrics or _has_asked_for_format(self._job):
+        if has_metrics or _has_explicit_format(self._job):
             self._begin()
             for phase in document.phases:
                 self._print_metrics(phase)

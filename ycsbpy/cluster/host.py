@@ -276,7 +276,7 @@ class Host:
             return self._topology.to_json()
         if do == "stop":
             self._notify("Playground received the command to stop")
-            self._ask_to_stop()
+            self._request_stop()
             return None
         if do == "benchmark":
             return self._benchmarks.add(arguments)
@@ -376,7 +376,7 @@ class Host:
         if self._topology.prometheus:
             self._notify(f"Prometheus:     --config.file {self._topology.prometheus}")
 
-    def _ask_to_stop(self) -> None:
+    def _request_stop(self) -> None:
         if self._stop.is_set():
             self._forced.set()
         self._stopping.set()
@@ -386,12 +386,12 @@ class Host:
         again = self._stop.is_set()
         name = signal.strsignal(number) or str(number)
         self._notify(f"Playground received signal: {name.lower()}" if not again else "Killing the remaining processes")
-        self._ask_to_stop()
+        self._request_stop()
 
     def _owner_gone(self) -> None:
         if not self._stop.is_set():
             self._notify("The process that started this playground has ended")
-            self._ask_to_stop()
+            self._request_stop()
 
 
 def _rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float) -> Iterator[Row]:

@@ -157,14 +157,14 @@ def probe_pd(endpoints: Sequence[str], timeout_s: float, tls: TlsFiles | None = 
     for index, endpoint in enumerate(endpoints):
         share = (deadline - time.monotonic()) / (len(endpoints) - index)
         try:
-            return _ask(endpoint, max(0.05, share), tls)
+            return _query_pd(endpoint, max(0.05, share), tls)
         except ClusterError as error:
             problems.append(error)
     kind = _NotReadyError if any(isinstance(error, _NotReadyError) for error in problems) else ClusterError
     raise kind("no PD responds: " + "; ".join(map(str, problems)))
 
 
-def _ask(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
+def _query_pd(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
     import grpc
 
     from ycsbpy.proto import pdpb_pb2 as pdpb

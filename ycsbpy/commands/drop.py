@@ -46,7 +46,7 @@ def drop(
         config.check_drop()
     run_blocking(_check(database, say))
     if confirm is not None:
-        confirm(run_blocking(_question(database, say, all_keys=all_keys)))
+        confirm(run_blocking(_confirmation_prompt(database, say, all_keys=all_keys)))
     return run_blocking(_drop(database, say, all_keys=all_keys))
 
 
@@ -55,14 +55,14 @@ async def _check(database: Database, say: Say) -> None:
         await database.check_drop(say)
 
 
-async def _question(database: Database, say: Say, *, all_keys: bool) -> str:
+async def _confirmation_prompt(database: Database, say: Say, *, all_keys: bool) -> str:
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     lifecycle = lifecycle_for(database.config)
     if lifecycle.needs_proof and database.capabilities.own_tables is not None:
         async with database.ready_to_drop(say) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
-                return await lifecycle.drop_question(table)
-    return database.drop_question(all_keys=all_keys)
+                return await lifecycle.drop_prompt(table)
+    return database.drop_prompt(all_keys=all_keys)
 
 
 async def _drop(database: Database, say: Say, *, all_keys: bool) -> Dropped:

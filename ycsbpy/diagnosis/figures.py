@@ -145,8 +145,8 @@ class PhaseMetrics:
         """Summarise, over all operation types, the latency component that ``part`` extracts from each breakdown."""
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
         frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
-        asked = [each for each in self.breakdowns if each.operation in self.focus] or frequent
-        return Time(mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in asked))
+        relevant = [each for each in self.breakdowns if each.operation in self.focus] or frequent
+        return Time(mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in relevant))
 
     def time_in(self, *parts: str) -> Time:
         return self.time(lambda each: each.of(*parts))

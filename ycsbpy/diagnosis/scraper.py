@@ -117,7 +117,7 @@ class _Source:
         self.size = 0
         self.round_trip_s = 0.0
         self.timeout_s = TIMEOUT_S
-        self.asked_s: float | None = None
+        self.pending_since_s: float | None = None
         """When the oldest unanswered request was sent, or ``None`` if there is none."""
         self._address = address
         self._context = context
@@ -161,11 +161,11 @@ class _Source:
         connection = HTTPConnection(self._address, timeout=self.timeout_s)
         if self._context is not None:
             connection = HTTPSConnection(self._address, timeout=self.timeout_s, context=self._context)
-        self.asked_s, self.size = self.asked_s or time.monotonic(), 0
+        self.pending_since_s, self.size = self.pending_since_s or time.monotonic(), 0
         with closing(connection):
             connection.request("GET", path)
             with connection.getresponse() as response:
-                self.asked_s = None
+                self.pending_since_s = None
                 if response.status != HTTPStatus.OK:
                     raise ValueError(f"status {response.status}")
                 while chunk := response.read(1 << 16):
@@ -207,7 +207,7 @@ class Scraper:
         sources = [pair for _, pair in sorted(self._sources.copy().items())]
         until_s = now_s + LAST_WAIT_S + len(sources) / 100
         for source, thread in sources:
-            if now_s - (source.asked_s or now_s) < LAST_WAIT_S:
+            if now_s - (source.pending_since_s or now_s) < LAST_WAIT_S:
                 thread.join(max(0.0, until_s - time.monotonic()))
         stores = [source.result(origin_s) for source, _ in sources]
         return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}

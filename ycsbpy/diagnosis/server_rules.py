@@ -120,12 +120,12 @@ def events(counters: Counters) -> tuple[Finding, ...]:
 def server_causes(server: ServerMetrics) -> list[Blame]:
     """Apply the server diagnosis rules, and return the causes in order of importance."""
     run = server.run
-    asked = [each for each in run.breakdowns if each.operation in run.focus] or [
+    relevant = [each for each in run.breakdowns if each.operation in run.focus] or [
         each
         for each in run.breakdowns
         if each.service_ns * each.count >= min(_NOTABLE_OPERATION, 1 / len(run.breakdowns)) * run.all_ns
     ]
-    shares = [one for one in _shares(asked) if one.is_large]
+    shares = [one for one in _shares(relevant) if one.is_large]
     if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
         return _explained([one for one in shares if one.parts == _LOCKS and one.operation.of("lock_waits")], server)[
             -1:

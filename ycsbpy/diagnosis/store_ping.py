@@ -47,10 +47,10 @@ def _ping_times_s(address: str, tls: TlsFiles | None) -> Iterator[float]:
             connection = stack.enter_context(context.wrap_socket(connection, server_hostname=host))
         connection.sendall(_GREETING)
         for _ in range(_PINGS_OF_CONNECTION):
-            asked_s, received = monotonic(), b""
+            sent_s, received = monotonic(), b""
             connection.sendall(_PING)
             while _PING_ACK not in received:
-                if not (more := connection.recv(4096)) or monotonic() - asked_s > 1:
+                if not (more := connection.recv(4096)) or monotonic() - sent_s > 1:
                     raise ConnectionError
                 received += more
-            yield monotonic() - asked_s
+            yield monotonic() - sent_s

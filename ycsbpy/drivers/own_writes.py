@@ -116,12 +116,12 @@ class OwnWrites:
         found: Pairs = []
         rest, max_extra = _Range(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
         while len(found) < count:
-            asked, wanted = self._hidden.skip_beginning(rest), count - len(found)
-            limit = wanted + len(list(islice(asked.keys_of(deleted), max_extra)))
+            requested, wanted = self._hidden.skip_beginning(rest), count - len(found)
+            limit = wanted + len(list(islice(requested.keys_of(deleted), max_extra)))
             page: Pairs = []
-            if not asked.is_empty:
-                page = await stored(asked.start, asked.end or b"", limit, reverse=reverse, keys_only=keys_only)
-                self._record_overwritten(asked, page)
+            if not requested.is_empty:
+                page = await stored(requested.start, requested.end or b"", limit, reverse=reverse, keys_only=keys_only)
+                self._record_overwritten(requested, page)
             is_last = len(page) < limit
             passed = rest
             if not is_last:
@@ -148,8 +148,8 @@ class OwnWrites:
             self._order = _KeyOrder(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
-    def _record_overwritten(self, asked: _Range, page: Pairs) -> None:
+    def _record_overwritten(self, requested: _Range, page: Pairs) -> None:
         replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
         if any(self.values[key] is None for key in replaced):
-            passed, _ = asked.split_after(replaced[-1])
+            passed, _ = requested.split_after(replaced[-1])
             self._hidden.add(passed.start, passed.end or replaced[0] + b"\0")

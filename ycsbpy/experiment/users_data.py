@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.existing_table import ask, fetch_manifest, fetch_table_config, is_empty
+from ycsbpy.jobs.existing_table import fetch_manifest, fetch_table_config, is_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, Manifest, is_explicit
@@ -55,7 +55,7 @@ def check_names_are_free(case: Case, config: Config) -> None:
     names."""
     existing = "the tables" if _has_loaded_unnamed(case, config) else ""
     if case.table_names:
-        existing = ask(
+        existing = query_table(
             case.database, config, None, lambda _, table: lifecycle_for(config).loaded_tables_text(table), ""
         )
     if existing:
@@ -94,18 +94,20 @@ def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
         return not any(entry and case.table_names & entry.tables.keys() for entry in parsed)
 
     can_find_size = isinstance(config, ScenarioConfig) and config.can_find_size
-    return can_find_size and ask(case.database, config, None, have_no_owner, False)
+    return can_find_size and query_table(case.database, config, None, have_no_owner, False)
 
 
 def has_table(case: Case, config: Config, name: str) -> bool:
     """Whether the variant's server has metadata for the named sweep table."""
-    return bool(ask(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
+    return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 
 def _has_loaded_unnamed(case: Case, config: Config) -> bool:
     if not case.has_unnamed_tables:
         return False
-    return ask(case.database, config, None, lambda _, table: lifecycle_for(config).has_loaded_unnamed(table), False)
+    return query_table(
+        case.database, config, None, lambda _, table: lifecycle_for(config).has_loaded_unnamed(table), False
+    )
 
 
 def _changes(before: Config, after: Config) -> dict[str, str]:

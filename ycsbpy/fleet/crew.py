@@ -190,21 +190,22 @@ class WorkerPool:
     def _release_barrier(self) -> None:
         """Release the barrier if every busy worker has reached it."""
         busy = [worker for worker in self._workers if worker.is_busy]
-        if self._live is None or not busy or not all(worker.question for worker in busy) or self._failure():
+        if self._live is None or not busy or not all(worker.pending_request for worker in busy) or self._failure():
             return
         values = tuple(
-            worker.question.value if isinstance(worker.question, messages.Waiting) else None for worker in self._workers
+            worker.pending_request.value if isinstance(worker.pending_request, messages.Waiting) else None
+            for worker in self._workers
         )
-        waiting = [worker for worker in busy if isinstance(worker.question, messages.Waiting)]
+        waiting = [worker for worker in busy if isinstance(worker.pending_request, messages.Waiting)]
         for worker in waiting:
-            worker.question, worker.held_back = None, messages.Proceed(values)
+            worker.pending_request, worker.held_back = None, messages.Proceed(values)
         if not waiting:
             self._start(busy, self._live)
 
     def _release_held_back(self) -> None:
         """Send the queued ``Proceed`` messages. Before the measured phase, workers log in to the database, so only
         ``MAX_LOGINS`` proceed at a time."""
-        unblocked = [worker for worker in self._workers if worker.is_busy and worker.question is None]
+        unblocked = [worker for worker in self._workers if worker.is_busy and worker.pending_request is None]
         working = sum(worker.held_back is None for worker in unblocked)
         for worker in unblocked:
             if worker.held_back is not None and (self._is_measuring or working < MAX_LOGINS):
@@ -220,11 +221,11 @@ class WorkerPool:
         if not self._is_measuring:
             self._started_wall_ns = time.time_ns() + lead_ns
             self._started_s = self._now_s() + lead_ns / NS_PER_SECOND
-            self._is_measuring = workers[0].question != messages.Ready(Phase.WARMUP)
+            self._is_measuring = workers[0].pending_request != messages.Ready(Phase.WARMUP)
             if self._is_measuring:
                 live.begin(self._started_wall_ns)
         for worker in workers:
-            worker.question = None
+            worker.pending_request = None
             _send(worker, messages.StartAt(start_ns + worker.link.clock_offset_ns))
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
@@ -260,15 +261,15 @@ class WorkerPool:
             case messages.Tick() if self._live is not None:
                 self._live.add(worker, message)
             case messages.Waiting() | messages.Ready():
-                worker.question, worker.is_checked = message, True
+                worker.pending_request, worker.is_checked = message, True
                 self._changed()
             case messages.Result(document, is_of_step, stop_reason):
-                worker.document, worker.has_ended, worker.question = document, not is_of_step, None
+                worker.document, worker.has_ended, worker.pending_request = document, not is_of_step, None
                 if stop_reason and not running.stop.reason:
                     running.stop.request(stop_reason)
                 self._changed()
             case messages.Failed(error, is_of_step):
-                worker.error, worker.has_ended, worker.question = error, not is_of_step, None
+                worker.error, worker.has_ended, worker.pending_request = error, not is_of_step, None
                 worker.lost_s = worker.heard_s
                 self._changed()
 
@@ -276,7 +277,7 @@ class WorkerPool:
         """Mark a worker as lost, abort it, and continue with the others."""
         if worker.has_ended:
             return
-        worker.lost, worker.has_ended, worker.question = why, True, None
+        worker.lost, worker.has_ended, worker.pending_request = why, True, None
         worker.link.give_up()
         worker.lost_s = self._now_s()
         if self._live is not None and self.has_started:

@@ -81,17 +81,17 @@ async def _checked_host(client: Any, address: str) -> str:
 
     Only standard library functions are called remotely, because the worker may have another version of ycsbpy.
     """
-    version = await _ask(client, address, partial(pkgutil.resolve_name, "ycsbpy:__version__"))
+    version = await _run_on_worker(client, address, partial(pkgutil.resolve_name, "ycsbpy:__version__"))
     if version != __version__:
         raise ClusterError(f"worker {address}: has ycsbpy {version}, and this is {__version__}")
-    return str(await _ask(client, address, platform.node))
+    return str(await _run_on_worker(client, address, platform.node))
 
 
-async def _ask(client: Any, address: str, question: Callable[[], Any]) -> Any:
+async def _run_on_worker(client: Any, address: str, function: Callable[[], Any]) -> Any:
     """Call a function on a Dask worker and return its result. Raises ``ClusterError`` on failure or timeout."""
     try:
         async with asyncio.timeout(STARTUP_TIMEOUT_S):
-            return (await client.run(question, workers=[address]))[address]
+            return (await client.run(function, workers=[address]))[address]
     except TimeoutError as error:
         raise ClusterError(
             f"worker {address}: no response within {STARTUP_TIMEOUT_S} s; restart or remove it"
@@ -107,7 +107,7 @@ async def _offset_ns(client: Any, address: str, clock: Callable[[], int] = time.
     began = clock()
     while len(trips) < _TRIPS or (min(trips)[0] > _GOOD_TRIP_NS and clock() - began < _MAX_CLOCK_SYNC_NS):
         sent = clock()
-        theirs = await _ask(client, address, time.monotonic_ns)
+        theirs = await _run_on_worker(client, address, time.monotonic_ns)
         trip = clock() - sent
         trips.append((trip, theirs - (sent + trip // 2)))
     return min(trips)[1]

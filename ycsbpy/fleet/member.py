@@ -96,7 +96,7 @@ class WorkerState:
     heard_s: float
     is_checked: bool = False
     """Whether the worker has built and validated its job."""
-    question: Waiting | Ready | None = None
+    pending_request: Waiting | Ready | None = None
     """The worker's barrier request that still awaits a response."""
     held_back: Proceed | None = None
     """The response to the worker's barrier request, queued until the worker's turn to connect."""

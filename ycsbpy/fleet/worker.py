@@ -211,14 +211,14 @@ class _StartByParent(CommonStart):
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 
-    async def _ask(self, question: messages.Waiting | messages.Ready) -> Any:
+    async def _request(self, request: messages.Waiting | messages.Ready) -> Any:
         self._response = asyncio.get_running_loop().create_future()
-        self._tell(question)
+        self._tell(request)
         return await self._response
 
     async def meet(self, value: object) -> tuple[Any, ...]:
         """Wait until all workers reach this barrier, and return every worker's ``value``."""
-        response: messages.Proceed = await self._ask(messages.Waiting(value))
+        response: messages.Proceed = await self._request(messages.Waiting(value))
         return response.values
 
     async def agree(self, is_ok: bool) -> bool:
@@ -233,7 +233,7 @@ class _StartByParent(CommonStart):
         return None if first is None else messages.unpack(first)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
-        response: messages.StartAt = await self._ask(messages.Ready(plan.phase))
+        response: messages.StartAt = await self._request(messages.Ready(plan.phase))
         self.start_ns = response.start_ns
         await clock.sleep_until_ns(self.start_ns)
         return self.start_ns

@@ -156,7 +156,7 @@ class Database:
     async def check_drop(self, say: Say) -> None:
         """Raise ``UsageError`` if deleting the table would harm the database."""
 
-    def drop_question(self, *, all_keys: bool) -> str:
+    def drop_prompt(self, *, all_keys: bool) -> str:
         """Return the confirmation prompt for dropping the table."""
         question = f"Delete the table {printable(self.config.text('table'))} from {self.choice.name}"
         return f"{question}, even if no benchmark wrote it?" if all_keys else f"{question}?"
@@ -176,8 +176,8 @@ class Database:
     async def watched(self, running: RunningJob) -> AsyncIterator[None]:
         """Record cluster events, such as leader changes, for the duration of the context."""
         cluster, job = self._known_cluster(), running.job
-        asks_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
-        pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and asks_pd else ((), None)
+        polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
+        pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
         with recorded_events(running.observer, pd, tls) as events:
             running.observer = events
             yield

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
-from ycsbpy.jobs.existing_table import ask, reads_properties, uses_metadata
+from ycsbpy.jobs.existing_table import query_table, reads_properties, uses_metadata
 from ycsbpy.jobs.job import Completion, Job
 from ycsbpy.tables.as_loaded import as_loaded, as_planned
 from ycsbpy.tables.description import may_be_cured
@@ -112,7 +112,9 @@ def _job_to_complete(
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
         raise refusal
     try:
-        config = ask(database, config, driver, lambda opened, table: completion.read(opened, table, config), config)
+        config = query_table(
+            database, config, driver, lambda opened, table: completion.read(opened, table, config), config
+        )
     except (ClusterError, DriverError):
         raise refusal from None
     return completion.make(config)

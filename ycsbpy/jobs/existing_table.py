@@ -25,10 +25,10 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
 
 __all__ = [
-    "ask",
     "fetch_manifest",
     "fetch_table_config",
     "is_empty",
+    "query_table",
     "reads_properties",
     "undeleted",
     "unread",
@@ -50,7 +50,7 @@ def fetch_table_config(
     if not reads_properties(database, config, driver):
         return config
     try:
-        return ask(database, config, driver, lambda opened, table: as_loaded(opened, table, config), config)
+        return query_table(database, config, driver, lambda opened, table: as_loaded(opened, table, config), config)
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
@@ -71,7 +71,7 @@ def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | N
     everything = Undeleted([config])
     if not uses_metadata(database, config, driver):
         return everything
-    return ask(
+    return query_table(
         database, config, driver, lambda opened, table: undeleted_records(opened, table, config, say), everything
     )
 
@@ -82,12 +82,12 @@ def fetch_manifest(database: str, config: Config) -> Manifest | None:
     async def read(_: Driver | SyncDriver, table: Table) -> Manifest | None:
         return table.manifest
 
-    return ask(database, config, None, read, None) if uses_metadata(database, config, None) else None
+    return query_table(database, config, None, read, None) if uses_metadata(database, config, None) else None
 
 
 def is_empty(database: str, config: Config) -> bool:
     """Return whether the table has no keys. Raises ``ClusterError`` if it cannot be read."""
-    return ask(database, config, None, lambda _, table: table.is_empty(), otherwise=True)
+    return query_table(database, config, None, lambda _, table: table.is_empty(), otherwise=True)
 
 
 def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
@@ -105,19 +105,19 @@ def reads_properties(database: str, config: Config, driver: DriverBase | None) -
     return uses_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 
-def ask(
+def query_table(
     database: str,
     config: Config,
     driver: DriverBase | None,
-    question: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
+    query: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
     otherwise: Other,
 ) -> T | Other:
-    """Open the table on a separate connection, and call ``question`` with it.
+    """Open the table on a separate connection, and call ``query`` with it.
 
     Return the result, or ``otherwise`` if there is no cluster or the driver has no catalog.
     """
 
-    async def asked() -> T | Other:
+    async def connect_and_query() -> T | Other:
         async with AsyncExitStack() as stack:
             try:
                 connection = connected(database, config, lambda _: None, may_start=False, guarded=False, like=driver)
@@ -127,6 +127,6 @@ def ask(
             if (table := open_table(opened, config)) is None:
                 return otherwise
             await table.refresh()
-            return await question(opened, table)
+            return await query(opened, table)
 
-    return run_blocking(asked())
+    return run_blocking(connect_and_query())

@@ -60,7 +60,7 @@ class Prober(NullObserver):
         return tuple(self._probes)
 
     async def _probe(self) -> None:
-        asked_wall_ns, has_response = time.time_ns(), False
+        sent_wall_ns, has_response = time.time_ns(), False
         servers, silent = self._watcher.servers, list[str]()
 
         async def all_answer() -> bool:
@@ -68,19 +68,19 @@ class Prober(NullObserver):
             return servers > 0 and not silent
 
         with logging_to(ConnectionLog()):  # keep the probes out of the phase's connection log
-            questions = [asyncio.create_task(all_answer())]
+            requests = [asyncio.create_task(all_answer())]
             if self._new_driver is not None and servers <= 1:
-                questions.append(asyncio.create_task(_can_open(self._new_driver)))
+                requests.append(asyncio.create_task(_can_open(self._new_driver)))
         try:
             with suppress(TimeoutError):
-                for question in asyncio.as_completed(questions, timeout=_PROBE_TIMEOUT_S):
-                    if has_response := await question:
+                for request in asyncio.as_completed(requests, timeout=_PROBE_TIMEOUT_S):
+                    if has_response := await request:
                         break
         finally:
             if has_response or self._new_driver is not None:
                 known_silent = () if has_response else tuple(silent)
-                self._probes.append(Probe(asked_wall_ns, time.time_ns(), has_response, max(servers, 1), known_silent))
-            await _cancel(questions)
+                self._probes.append(Probe(sent_wall_ns, time.time_ns(), has_response, max(servers, 1), known_silent))
+            await _cancel(requests)
 
 
 async def _can_open(new_driver: Callable[[], Driver | SyncDriver]) -> bool:

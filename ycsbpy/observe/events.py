@@ -122,7 +122,7 @@ def recorded_events(
         yield log
         return
     ended = threading.Event()
-    thread = threading.Thread(target=_ask_regularly, args=(endpoints, tls, log, ended), name="events", daemon=True)
+    thread = threading.Thread(target=_poll_pd, args=(endpoints, tls, log, ended), name="events", daemon=True)
     thread.start()
     try:
         yield log
@@ -130,7 +130,7 @@ def recorded_events(
         ended.set()  # do not join the thread, which may be waiting for an unresponsive PD
 
 
-def _ask_regularly(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ended: threading.Event) -> None:
+def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ended: threading.Event) -> None:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
 

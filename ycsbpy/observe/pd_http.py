@@ -82,7 +82,7 @@ class PdHttp:
         """Read the keys and values with this prefix from PD's etcd, where other cluster components register."""
         bounds = {"key": prefix, "range_end": prefix[:-1] + chr(ord(prefix[-1]) + 1)}
         body = {name: b64encode(key.encode()).decode() for name, key in bounds.items()}
-        response = self._ask("POST", "/kv/range", body, root="/v3")
+        response = self._request("POST", "/kv/range", body, root="/v3")
         try:
             pairs = [(each["key"], each.get("value", "")) for each in response.get("kvs", ())]
             return {b64decode(key).decode(): b64decode(value).decode() for key, value in pairs}
@@ -92,39 +92,41 @@ class PdHttp:
     def healthy(self) -> bool:
         """Return whether PD responds and has a leader."""
         try:
-            return bool((self._ask("GET", "/members") or {}).get("leader"))
+            return bool((self._request("GET", "/members") or {}).get("leader"))
         except ClusterError:
             return False
 
     def stores(self) -> list[StoreView]:
         """Fetch all stores except Tombstone ones."""
-        response = self._ask("GET", "/stores")
+        response = self._request("GET", "/stores")
         return [_view(store) for store in response.get("stores") or []]
 
     def store(self, store_id: int) -> StoreView:
         """Fetch a store in any state, including Tombstone. Raises ``ClusterError`` for an unknown store."""
-        return _view(self._ask("GET", f"/store/{store_id}"))
+        return _view(self._request("GET", f"/store/{store_id}"))
 
     def delete_store(self, store_id: int) -> None:
         """Start to remove a store. Raises ``ClusterError`` with PD's reason if it refuses."""
-        self._ask("DELETE", f"/store/{store_id}")
+        self._request("DELETE", f"/store/{store_id}")
 
     def leaderless(self) -> int:
         """Count the Regions without a leader. Return 1 if the cluster has no Region yet."""
-        response = self._ask("GET", "/regions")
+        response = self._request("GET", "/regions")
         regions = response.get("regions") or []
         return sum(not (region.get("leader") or {}).get("store_id") for region in regions) if regions else 1
 
     def get(self, path: str) -> Any:
         """GET a path below ``/pd/api/v1``."""
-        return self._ask("GET", path)
+        return self._request("GET", path)
 
     def start_operator(self, name: str, region: int, **arguments: object) -> None:
         """Start an operator for a Region, such as ``transfer-leader``. Raises ``ClusterError`` with PD's reason if it
         refuses."""
-        self._ask("POST", "/operators", {"name": name, "region_id": region, **arguments})
+        self._request("POST", "/operators", {"name": name, "region_id": region, **arguments})
 
-    def _ask(self, method: str, path: str, body: Mapping[str, object] | None = None, root: str = "/pd/api/v1") -> Any:
+    def _request(
+        self, method: str, path: str, body: Mapping[str, object] | None = None, root: str = "/pd/api/v1"
+    ) -> Any:
         problem, refusal = "no address is given", None
         for endpoint in self._endpoints:
             url = f"{self._scheme}://{endpoint}{root}{path}"

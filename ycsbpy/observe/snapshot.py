@@ -244,10 +244,10 @@ def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
     return tuple(_region(_region_row(shape)) for shape in answer.get("regions") or [])
 
 
-def _store(shape: Any, asked_at: datetime | None) -> StoreFacts:
+def _store(shape: Any, response_time: datetime | None) -> StoreFacts:
     store, status = shape["store"], shape.get("status") or {}
     heartbeat = status.get("last_heartbeat_ts")
-    age = (asked_at - datetime.fromisoformat(heartbeat)).total_seconds() if asked_at and heartbeat else None
+    age = (response_time - datetime.fromisoformat(heartbeat)).total_seconds() if response_time and heartbeat else None
     labels = {label["key"].lower(): label.get("value", "") for label in store.get("labels") or []}
     return StoreFacts(
         id=int(store["id"]),

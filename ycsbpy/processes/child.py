@@ -159,7 +159,7 @@ class ProcessSupervisor:
             self._closed = True
             children, self._children = self._children[::-1], []
         for child in children:
-            child.ask_to_stop()
+            child.request_stop()
         deadline = time.monotonic() + grace_s
         for child in children:
             child.stop(max(0.0, deadline - time.monotonic()))
@@ -303,7 +303,7 @@ class Child:
                 raise ClusterError(f"{self.name} ended before it was ready{self._status()}{self._log_ending()}")
             self._received += data
 
-    def ask_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Ask the child to stop, by signal or by closing the owner's pipe. Does not wait."""
         with self._lock:
             if self._owner >= 0:
@@ -329,7 +329,7 @@ class Child:
     def stop(self, grace_s: float = 5.0) -> int:
         """Stop the child and return its exit status. It is killed if it has not ended after ``grace_s``."""
         others = reaper.session(self.pid) if self._group and self.returncode is None else []
-        self.ask_to_stop()
+        self.request_stop()
         try:
             status = self._process.wait(grace_s)
         except subprocess.TimeoutExpired:
@@ -345,7 +345,7 @@ class Child:
             if self._process.poll() is None:
                 self._process.send_signal(number)
         status = self._process.wait()
-        self.ask_to_stop()
+        self.request_stop()
         self._close_ready()
         return status
 

@@ -189,7 +189,7 @@ class Reaper:
 
     def clean_up(self, grace_s: float = GRACE_S) -> None:
         """Kill the children and remove the folders."""
-        self._ask()
+        self._send_stop_signals()
         deadline = time.monotonic() + grace_s
         while self._alive() and time.monotonic() < deadline:
             time.sleep(POLL_S)
@@ -203,7 +203,7 @@ class Reaper:
         for path, identity in self.folders.items():
             remove(path, identity)
 
-    def _ask(self) -> None:
+    def _send_stop_signals(self) -> None:
         """Send the stop signals. Record the other members of a session while its leader is still alive."""
         for pid, start in self._alive():
             number, group = self.signals.get(pid, (0, False))

@@ -120,9 +120,9 @@ def flow_lines(summary: Summary) -> list[tuple[str, str]]:
 def traffic_metrics(counts: CallCounts, seconds: float) -> dict[str, float]:
     """Return the read hit ratio and the MB/s read and written, where they apply."""
     metrics = {}
-    asked = counts.keys_found + counts.keys_absent
-    if asked and not reads_rows(counts):
-        metrics["hit_ratio"] = counts.keys_found / asked
+    requested = counts.keys_found + counts.keys_absent
+    if requested and not reads_rows(counts):
+        metrics["hit_ratio"] = counts.keys_found / requested
     for name, size in (("read_mb_s", counts.bytes_read), ("written_mb_s", counts.bytes_written)):
         if size and seconds:
             metrics[name] = size / 1e6 / seconds

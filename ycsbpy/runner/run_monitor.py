@@ -169,11 +169,11 @@ class _Probe:
     def latest(self) -> Sequence[tuple[int, str]]:
         """Return the latest list of unreachable stores, and start the next check if none is running."""
         if self._thread is None or not self._thread.is_alive():
-            self._thread = threading.Thread(target=self._ask, daemon=True)
+            self._thread = threading.Thread(target=self._check_stores, daemon=True)
             self._thread.start()
         return self._latest
 
-    def _ask(self) -> None:
+    def _check_stores(self) -> None:
         try:
             self._latest = self._unreachable()
         except (YcsbpyError, RuntimeError):  # PD is unresponsive, or this process is exiting

@@ -51,7 +51,6 @@ __all__ = [
     "FOR_A_CACHE",
     "SUMMARY_PROBLEM_KINDS",
     "after_early_warning",
-    "asking",
     "client_is_limit",
     "commonest_error",
     "cpu_advice",
@@ -62,6 +61,7 @@ __all__ = [
     "give_up_seconds",
     "misses_of_empty_table",
     "missing_records",
+    "non_insert_counts",
     "problems_of",
     "started_late",
     "suspected_script_errors",
@@ -168,7 +168,7 @@ def _reported(summary: Summary) -> Accounting:
     return replace(summary.accounting, unknown=sum(ended.unknown for ended in summary.by_kind.values()))
 
 
-def asking(by_kind: Mapping[str, Accounting]) -> Accounting:
+def non_insert_counts(by_kind: Mapping[str, Accounting]) -> Accounting:
     """Sum the counts of the operations that need an existing record, which is all but inserts."""
     return sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
 
@@ -176,10 +176,10 @@ def asking(by_kind: Mapping[str, Accounting]) -> Accounting:
 def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False) -> Problem | None:
     """Return a problem if too many reads found no record. ``so_far`` gives the short text for a phase that is
     still running."""
-    asked = asking(by_kind)
-    if not plan.finds_all or plan.allowed_misses.allows(asked.not_found, asked.done):
+    lookups = non_insert_counts(by_kind)
+    if not plan.finds_all or plan.allowed_misses.allows(lookups.not_found, lookups.done):
         return None
-    counts = f"{asked.not_found:,} of {asked.done:,} operations"
+    counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
     if so_far:
         return make_problem(Kind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}

@@ -75,20 +75,20 @@ class Table:
     expected: frozenset[str] = frozenset()
     """The names of the errors that do not count as failures of this step."""
 
-    def mode(self, asked: bool | str) -> dict[str, object]:
-        """Return the keyword arguments for beginning a transaction. ``asked`` is ``True``, ``"optimistic"``,
+    def mode(self, requested: bool | str) -> dict[str, object]:
+        """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
         ``"pessimistic"`` or an isolation level."""
-        pessimistic = self.pessimistic if asked is True else asked == "pessimistic"
+        pessimistic = self.pessimistic if requested is True else requested == "pessimistic"
         if self.has_sessions:
-            isolation = "" if asked is True else asked
+            isolation = "" if requested is True else requested
             self.access.check_transaction(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
             if self.access.survives_refusals and self.expected - {ROLLBACK}:
                 mode["is_expected"] = partial(expected_name, expected=self.expected)
             return mode
-        if asked in ISOLATION_LEVELS and not self.is_dry_run:
+        if requested in ISOLATION_LEVELS and not self.is_dry_run:
             raise NotSupportedError(
-                f'{self.database} has no isolation level "{asked}"; write transaction="optimistic" or "pessimistic"'
+                f'{self.database} has no isolation level "{requested}"; write transaction="optimistic" or "pessimistic"'
             )
         return {"pessimistic": pessimistic}
 
@@ -241,7 +241,7 @@ class Db(DbCalls):
 
     async def _prepare_repetition(self, error: BaseException, conflicts: int, seconds: float) -> None:
         """Roll back after an exception, then back off before a retry. Raises the error if there will be no retry."""
-        if self._table.has_sessions and hasattr(self._calls, "checked_rollback") and _asks_for_rollback(self, error):
+        if self._table.has_sessions and hasattr(self._calls, "checked_rollback") and _is_intended_rollback(self, error):
             await _roll_back_all(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
             await self._calls.rollback()
@@ -307,7 +307,7 @@ def ends_as_expected(db: Db, error: BaseException) -> bool:
     return all(_is_expected(db, leaf) for leaf in leaves_of(error))
 
 
-def _asks_for_rollback(db: Db, error: BaseException) -> bool:
+def _is_intended_rollback(db: Db, error: BaseException) -> bool:
     """Whether an exception is a deliberate ``Rollback`` or an expected error."""
     return all(isinstance(leaf, Rollback) or _is_expected(db, leaf) for leaf in leaves_of(error))
 

@@ -153,7 +153,7 @@ class DataLifecycle:
         """Return whether a drop deletes the recorded list of created objects, instead of scanning the keys."""
         return False
 
-    async def drop_question(self, table: Table) -> str:
+    async def drop_prompt(self, table: Table) -> str:
         """Return a prompt that lists what a drop would delete and keep. Raises ``UsageError`` if it is not allowed."""
         return ""
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind
-from ycsbpy.runner.run_problems import asking
+from ycsbpy.runner.run_problems import non_insert_counts
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import first_free, missing_share
 from ycsbpy.tables.loaded_records import may_miss
@@ -89,7 +89,7 @@ async def _unexplained_misses(
     A delete can overtake another client's operation on the same record. That explains the misses only if there were
     enough deletes, and all remaining records exist.
     """
-    ended = asking(summary.by_kind)
+    ended = non_insert_counts(summary.by_kind)
     misses = ended.not_found - _misses_in_gaps(workload)
     if may_miss(job, misses, ended.done):
         return None

@@ -45,7 +45,7 @@ class ScenarioDrop:
         self._taken_by_before_drop: Collection[str | DatabaseObject] = ()
         """The owned tables and objects that ``before_drop`` has renamed or removed."""
 
-    async def question(self) -> str:
+    async def confirmation_prompt(self) -> str:
         """Return a prompt that lists what would be deleted and kept. Raises ``UsageError`` if the drop is not
         allowed."""
         state, kept = await self._plan(await self._droppable())

@@ -299,9 +299,9 @@ class ScenarioLifecycle(DataLifecycle):
         created = (await own.inventory.ownership()).created
         return created.is_ready and (bool(created.objects) or created.lacks_objects) and own.own.has_objects
 
-    async def drop_question(self, table: Table) -> str:
+    async def drop_prompt(self, table: Table) -> str:
         own = _own_tables(table)
-        return "" if own is None else await own.dropper.question()
+        return "" if own is None else await own.dropper.confirmation_prompt()
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
         return key_pattern(self._config, of_load=of_load)

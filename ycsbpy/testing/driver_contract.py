@@ -394,15 +394,15 @@ class DriverContract:
     def _drawn_call(self, draw: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
         key = b"k%d" % draw.randrange(20)
         some = draw.sample(self.fields, draw.randint(1, len(self.fields)))
-        asked = draw.choice([None, some])
+        read_fields = draw.choice([None, some])
         values = {name: _drawn_value(draw, limits) for name in sorted(some, key=list(self.fields).index)}
         kind = OpKind(draw.randrange(OpKind.DELETE + 1))
         return {
-            OpKind.READ: (kind, table, key, asked),
+            OpKind.READ: (kind, table, key, read_fields),
             OpKind.UPDATE: (kind, table, key, values),
             OpKind.INSERT: (kind, table, key, values),
-            OpKind.SCAN: (kind, table, key, draw.randint(1, 25), asked),
-            OpKind.READ_MODIFY_WRITE: (kind, table, key, asked, values),
+            OpKind.SCAN: (kind, table, key, draw.randint(1, 25), read_fields),
+            OpKind.READ_MODIFY_WRITE: (kind, table, key, read_fields, values),
             OpKind.DELETE: (kind, table, key),
         }[kind]
 

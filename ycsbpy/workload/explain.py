@@ -85,7 +85,7 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
         keys.append(operation.key)
         row_bytes += len(encode_row(operation.values or {}, columns))
     kinds: Counter[str] = Counter()
-    asked: Counter[bytes] = Counter()
+    requests_by_key: Counter[bytes] = Counter()
     scanned: list[int] = []
     drawn = drawn if records and settings.has_mix else 0
     for number in range(drawn):
@@ -94,11 +94,11 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
         if operation.kind == OpKind.INSERT:
             source.acknowledge(operation.key_number, ok=True)  # later reads may choose this record
         else:
-            asked[operation.key] += 1
+            requests_by_key[operation.key] += 1
         if operation.kind == OpKind.SCAN:
             scanned.append(operation.scan_length)
     prefix = len(settings.table) + 1
-    chosen = asked.total()
+    chosen = requests_by_key.total()
     return Explanation(
         records=records,
         key_example=f"{settings.table}:{keys[0].decode(errors='backslashreplace')}" if keys else "",
@@ -106,8 +106,8 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
         row_bytes=row_bytes / max(1, len(keys)),
         drawn=drawn,
         mix={kind: count / drawn for kind, count in kinds.most_common()},
-        keys_drawn=len(asked),
-        hottest_key_share=asked.most_common(1)[0][1] / chosen if chosen else 0.0,
-        hottest_keys_share=sum(count for _, count in asked.most_common(HOT)) / chosen if chosen else 0.0,
+        keys_drawn=len(requests_by_key),
+        hottest_key_share=requests_by_key.most_common(1)[0][1] / chosen if chosen else 0.0,
+        hottest_keys_share=sum(count for _, count in requests_by_key.most_common(HOT)) / chosen if chosen else 0.0,
         scan_length=sum(scanned) / len(scanned) if scanned else 0.0,
     )

@@ -12,7 +12,7 @@ namespace ycsbpy::redis {
 class Codec final : public servers::Codec {
   public:
     explicit Codec(servers::Context& context)
-        : _common(context, context.ask({"settings"})), _json(context.source().field_names()) {}
+        : _common(context, context.query_python({"settings"})), _json(context.source().field_names()) {}
 
     /// Create a session for the configured record layout. `login` holds the pool's index.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {

@@ -51,14 +51,14 @@ class Slots {
         if (!has_moved && !error.starts_with("ASK ")) {
             return servers::kNoPool;
         }
-        const servers::Words question{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
-        auto known = _named.find(question);
+        const servers::Words query{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
+        auto known = _named.find(query);
         if (known == _named.end()) {
-            const servers::Words response = context.ask(question);
+            const servers::Words response = context.query_python(query);
             if (response.empty()) {
                 return servers::kNoPool;
             }
-            known = _named.emplace(question, static_cast<std::uint32_t>(servers::number(response[0]))).first;
+            known = _named.emplace(query, static_cast<std::uint32_t>(servers::number(response[0]))).first;
         }
         if (has_moved) {
             _pools[of(key)] = known->second;

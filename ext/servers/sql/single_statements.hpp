@@ -34,10 +34,10 @@ class SingleStatements final : public servers::Codec {
     SingleStatements(servers::Context& context, MakeProtocol make_protocol)
         : _context(context),
           _make_protocol(std::move(make_protocol)),
-          _settings(context.ask({"settings"})),
-          _conflicts(context.ask({"conflicts"})),
-          _max_backoffs_ns(context.ask({"max_backoffs_ns"})) {
-        for (const std::string& text : context.ask({"to_prepare"})) {
+          _settings(context.query_python({"settings"})),
+          _conflicts(context.query_python({"conflicts"})),
+          _max_backoffs_ns(context.query_python({"max_backoffs_ns"})) {
+        for (const std::string& text : context.query_python({"to_prepare"})) {
             _to_prepare.push_back(&find(text));
         }
     }
@@ -241,7 +241,8 @@ class SingleStatements final : public servers::Codec {
             return *known->second;
         }
         const std::string name(text);
-        _statements.push_back({_statements.size() + 1, _context.ask({"for_server", name}).at(0), {.text = name}});
+        _statements.push_back(
+            {_statements.size() + 1, _context.query_python({"for_server", name}).at(0), {.text = name}});
         Known& added = _statements.back();
         _by_text[added.counts.text] = &added;
         return added;

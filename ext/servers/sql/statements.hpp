@@ -50,7 +50,7 @@ struct Settings {
 
 class Statements {
   public:
-    explicit Statements(servers::Context& context) : _context(context), _settings(context.ask({"settings"})) {
+    explicit Statements(servers::Context& context) : _context(context), _settings(context.query_python({"settings"})) {
         if (_settings.is_batch) {
             return;
         }
@@ -109,7 +109,7 @@ class Statements {
         if (_known.size() >= kMaxCachedStatements) {
             _known.clear();
         }
-        return _known[_key] = asked(verb, rows, fields);
+        return _known[_key] = fetch_statement(verb, rows, fields);
     }
 
   private:
@@ -133,18 +133,18 @@ class Statements {
         }
     }
 
-    [[nodiscard]] std::shared_ptr<const Statement> asked(Verb verb, std::size_t rows, Fields fields) {
+    [[nodiscard]] std::shared_ptr<const Statement> fetch_statement(Verb verb, std::size_t rows, Fields fields) {
         static constexpr const char* kTopics[] = {"read", "scan", "insert", "update", "delete"};
         const bool reads_many = verb == Verb::read && _settings.is_batch;
-        servers::Words question{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
+        servers::Words query{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
         std::vector<std::uint32_t> named(fields.begin(), fields.end());
         for (std::uint32_t field = 0; fields.empty() && field < _context.fields().size(); ++field) {
             named.push_back(field);
         }
         for (const std::uint32_t field : named) {
-            question.push_back(_context.source().field_names()[field]);
+            query.push_back(_context.source().field_names()[field]);
         }
-        Statement statement{++_last_id, _context.ask(question).at(0), rows, {}, reads_many || verb == Verb::scan};
+        Statement statement{++_last_id, _context.query_python(query).at(0), rows, {}, reads_many || verb == Verb::scan};
         if (verb == Verb::scan) {
             statement.parameters = 2;
         } else if (verb == Verb::insert || verb == Verb::update) {

@@ -35,8 +35,8 @@ struct Meaning {
 
 class Context {
   public:
-    Context(const OperationSource& source, engine::Violations& violations, Ask ask)
-        : _source(source), _violations(violations), _ask(std::move(ask)) {}
+    Context(const OperationSource& source, engine::Violations& violations, QueryCallback query_python)
+        : _source(source), _violations(violations), _query_python(std::move(query_python)) {}
 
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
     [[nodiscard]] const WorkloadSpec& spec() const noexcept { return _source.spec(); }
@@ -44,7 +44,7 @@ class Context {
     [[nodiscard]] engine::Violations& violations() noexcept { return _violations; }
 
     /// Send a query to the Python driver. This blocks on the GIL, so call it rarely and cache the result.
-    [[nodiscard]] Words ask(const Words& question) const { return _ask(question); }
+    [[nodiscard]] Words query_python(const Words& query) const { return _query_python(query); }
 
     /// Classify a server error. Python's result is cached by `code`, so it must depend on nothing else. The reference
     /// is valid until the next call.
@@ -56,7 +56,8 @@ class Context {
         if (_meanings.size() >= kMaxCachedErrors) {
             _meanings.clear();
         }
-        const Words response = ask({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
+        const Words response =
+            query_python({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
         return _meanings[std::string(code)] = {response.at(0), response.at(1),
                                                static_cast<Outcome>(number(response.at(2))),
                                                static_cast<After>(number(response.at(3)))};
@@ -74,7 +75,7 @@ class Context {
 
     const OperationSource& _source;
     engine::Violations& _violations;
-    Ask _ask;
+    QueryCallback _query_python;
     std::map<std::string, Meaning, std::less<>> _meanings;
     std::string _expected;
 };

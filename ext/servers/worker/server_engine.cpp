@@ -79,14 +79,14 @@ struct ServerEngine::Parts {
     std::vector<std::unique_ptr<ServerWorker>> workers;
 };
 
-ServerEngine::ServerEngine(const ServerPlan& plan, const OperationSource& source, Ask ask)
+ServerEngine::ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python)
     : PhaseEngine(plan, source), _parts(std::make_unique<Parts>(plan)) {
     if (plan.threads == 0 || plan.threads > plan.clients) {
         throw std::invalid_argument("threads: must be from 1 to the number of clients");
     }
     for (std::uint32_t i = 0; i < plan.threads; ++i) {
         const std::uint64_t clients = share(plan.clients, plan.threads, i);
-        _parts->workers.push_back(std::make_unique<ServerWorker>(_parts->shared, i, source, clients, ask));
+        _parts->workers.push_back(std::make_unique<ServerWorker>(_parts->shared, i, source, clients, query_python));
     }
 }
 

@@ -67,7 +67,7 @@ class Wire final : public ByteStream {
 class ServerEngine final : public engine::PhaseEngine {
   public:
     /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
-    ServerEngine(const ServerPlan& plan, const OperationSource& source, Ask ask);
+    ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python);
     ~ServerEngine() override;
 
     /// Hand a logged-in connection to a thread. `ticket` identifies the connection in `take_lost`.

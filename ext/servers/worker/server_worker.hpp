@@ -29,9 +29,9 @@ namespace ycsbpy::servers {
 class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, ServerShared> {
   public:
     ServerWorker(ServerShared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
-                 Ask ask)
+                 QueryCallback query_python)
         : ClientLoop(shared, number, source, clients),
-          _context(_source, _violations, std::move(ask)),
+          _context(_source, _violations, std::move(query_python)),
           _codec(make_codec(_plan.codec, _context)) {
         _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailbox);
     }
@@ -79,7 +79,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     static constexpr std::uint64_t kMailbox = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
-    static constexpr std::int64_t kQuestionPauseNs = 50'000'000;
+    static constexpr std::int64_t kOutdatedQueryIntervalNs = 50'000'000;
     static constexpr std::size_t kRoom = 256 * 1024;
     static constexpr std::size_t kMaxMatchesPerPass = 100'000;  ///< bounds a pass in which calls fail without I/O
     static constexpr int kBlockingReadUs = 10'000;
@@ -88,7 +88,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     struct Pool {
         std::deque<Connection*> free;
         std::deque<std::uint32_t> waiting;  ///< clients that wait for a connection
-        std::int64_t next_question_ns = 0;  ///< the earliest time to query Python for outdated connections
+        std::int64_t next_query_ns = 0;     ///< the earliest time to query Python for outdated connections
         bool is_matchable = false;          ///< whether the pool is in `_matchable`
     };
 
@@ -326,11 +326,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     /// `ycsbpy/databases/common/renewals.py` selects the connections.
     void renew_connections(const Connection& misled, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[misled.pool];
-        if (misled.is_closed || misled.is_outdated || now < pool.next_question_ns) {
+        if (misled.is_closed || misled.is_outdated || now < pool.next_query_ns) {
             return;
         }
-        pool.next_question_ns = now + kQuestionPauseNs;
-        const Words response = _context.ask({"outdated", std::to_string(misled.ticket), message});
+        pool.next_query_ns = now + kOutdatedQueryIntervalNs;
+        const Words response = _context.query_python({"outdated", std::to_string(misled.ticket), message});
         const std::set<std::string> tickets(response.begin(), response.end());
         for (const auto& connection : _connections) {
             if (connection != nullptr && tickets.contains(std::to_string(connection->ticket))) {

@@ -67,7 +67,7 @@ struct Engine::Parts {
 
     OperationSource source;
     Shared shared;
-    Wanted asked;
+    Wanted pending_queries;
     std::vector<std::unique_ptr<Worker>> workers;
 };
 
@@ -119,16 +119,16 @@ std::vector<std::uint64_t> Engine::stores_without_address() const {
     return missing;
 }
 
-Wanted Engine::questions(std::int64_t wait_ns) {
-    return _parts->asked = _parts->shared.questions_due(wait_ns);
+Wanted Engine::pd_queries(std::int64_t wait_ns) {
+    return _parts->pending_queries = _parts->shared.take_due_pd_queries(wait_ns);
 }
 
 void Engine::on_response(std::string problem) {
-    _parts->shared.reply(std::exchange(_parts->asked, {}), std::move(problem));
+    _parts->shared.reply(std::exchange(_parts->pending_queries, {}), std::move(problem));
 }
 
-std::optional<LockQuestion> Engine::lock_question(std::int64_t wait_ns) {
-    return _parts->shared.lock_questions.take(wait_ns);
+std::optional<LockQuery> Engine::take_lock_query(std::int64_t wait_ns) {
+    return _parts->shared.lock_queries.take(wait_ns);
 }
 
 void Engine::complete_lock_query(LockResolution reply) {
@@ -155,8 +155,8 @@ std::vector<LoopThread*> Engine::make_workers() {
 }
 
 void Engine::all_ended() {
-    _parts->shared.questions.close();
-    _parts->shared.lock_questions.close();
+    _parts->shared.pd_queries.close();
+    _parts->shared.lock_queries.close();
 }
 
 // ---- results

@@ -51,14 +51,14 @@ class Engine final : public PhaseEngine {
     [[nodiscard]] std::vector<std::uint64_t> stores_without_address() const;
 
     /// Take the threads' pending PD queries. Waits up to `wait_ns` for the first. Returns at once after the phase.
-    [[nodiscard]] Wanted questions(std::int64_t wait_ns);
+    [[nodiscard]] Wanted pd_queries(std::int64_t wait_ns);
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
     void on_response(std::string problem);
 
-    /// Take the next request to resolve a lock or a transaction; see `LockQuestions::take`.
-    [[nodiscard]] std::optional<LockQuestion> lock_question(std::int64_t wait_ns);
+    /// Take the next request to resolve a lock or a transaction; see `LockQueryQueue::take`.
+    [[nodiscard]] std::optional<LockQuery> take_lock_query(std::int64_t wait_ns);
     void complete_lock_query(LockResolution reply);
 
     // ---- results, also during the phase

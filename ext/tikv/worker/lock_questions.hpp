@@ -16,26 +16,26 @@
 
 namespace ycsbpy::engine {
 
-class LockQuestions {
+class LockQueryQueue {
   public:
-    void ask(LockQuestion question) {
+    void submit(LockQuery query) {
         {
             const std::lock_guard lock(_mutex);
-            _questions.push_back(std::move(question));
+            _queries.push_back(std::move(query));
         }
         _some.notify_one();
     }
 
     /// Take the oldest query. Waits up to `wait_ns` for one, unless the queue is closed.
-    [[nodiscard]] std::optional<LockQuestion> take(std::int64_t wait_ns) {
+    [[nodiscard]] std::optional<LockQuery> take(std::int64_t wait_ns) {
         std::unique_lock lock(_mutex);
-        _some.wait_for(lock, std::chrono::nanoseconds(wait_ns), [this] { return _is_closed || !_questions.empty(); });
-        if (_questions.empty()) {
+        _some.wait_for(lock, std::chrono::nanoseconds(wait_ns), [this] { return _is_closed || !_queries.empty(); });
+        if (_queries.empty()) {
             return std::nullopt;
         }
-        LockQuestion question = std::move(_questions.front());
-        _questions.pop_front();
-        return question;
+        LockQuery query = std::move(_queries.front());
+        _queries.pop_front();
+        return query;
     }
 
     void close() {
@@ -49,7 +49,7 @@ class LockQuestions {
   private:
     std::mutex _mutex;
     std::condition_variable _some;
-    std::deque<LockQuestion> _questions;
+    std::deque<LockQuery> _queries;
     bool _is_closed = false;
 };
 

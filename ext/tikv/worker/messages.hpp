@@ -32,7 +32,7 @@ struct LockTicket {
 
 /// A request to resolve a lock that blocks a client. If `lock` is empty, it requests the commit status of the client's
 /// own transaction.
-struct LockQuestion {
+struct LockQuery {
     LockTicket ticket;
     std::uint64_t start_ts = 0;
     std::string lock;  ///< an encoded kvrpcpb.LockInfo
@@ -42,7 +42,7 @@ struct LockQuestion {
     std::int64_t deadline_ns = 0;  ///< when the client stops waiting
 };
 
-/// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.lock_questions.LockState`.
+/// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.lock_queries.LockState`.
 enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, not_found_out = 4 };
 
 struct LockResolution {

@@ -24,12 +24,12 @@
 
 namespace ycsbpy::engine {
 
-class Questions {
+class PdQueryQueue {
   public:
     /// Queue a query for the Regions that hold a range of keys.
-    void ask_range(tikv::KeyRange range) {
+    void query_range(tikv::KeyRange range) {
         const std::lock_guard lock(_mutex);
-        if (!is_asked_already(range.start)) {
+        if (!is_query_pending(range.start)) {
             Topic& topic = _ranges[range.start];
             topic.end = std::move(range.end);
             topic.want(loop::now_ns());
@@ -47,7 +47,7 @@ class Questions {
         _some.notify_one();
     }
     /// Queue a query for PD's current leader.
-    void ask_pd_leader() {
+    void query_pd_leader() {
         const std::lock_guard lock(_mutex);
         _pd_leader.want(loop::now_ns());
         _some.notify_one();
@@ -122,39 +122,39 @@ class Questions {
         std::int64_t due_ns = 0;           ///< earliest time of the next query
         std::uint32_t times = 0;           ///< number of queries in short succession
         bool is_wanted = false;
-        bool is_asked = false;  ///< sent to PD, but not completed yet
+        bool is_in_flight = false;  ///< sent to PD, but not completed yet
 
         [[nodiscard]] bool is_over(std::int64_t now) const noexcept {
-            return !is_wanted && !is_asked && now >= due_ns + kQuietNs;
+            return !is_wanted && !is_in_flight && now >= due_ns + kQuietNs;
         }
         void want(std::int64_t now) noexcept {
             if (is_over(now)) {
                 times = 0;
                 due_ns = now;
             }
-            is_wanted = !is_asked;
+            is_wanted = !is_in_flight;
         }
         void rest(std::int64_t now, std::uint64_t chance) noexcept {
-            is_asked = false;
+            is_in_flight = false;
             due_ns = now + tikv::pause_ns(tikv::Pause::region, ++times, chance);
         }
         [[nodiscard]] bool take(std::int64_t now) noexcept {
             const bool is_due = is_wanted && due_ns <= now;
             if (is_due) {
                 is_wanted = false;
-                is_asked = true;
+                is_in_flight = true;
             }
             return is_due;
         }
     };
 
-    [[nodiscard]] bool is_asked_already(std::string_view key) const {
+    [[nodiscard]] bool is_query_pending(std::string_view key) const {
         const auto behind = _ranges.upper_bound(key);
         if (behind == _ranges.begin()) {
             return false;
         }
         const Topic& topic = std::prev(behind)->second;
-        return (topic.is_wanted || topic.is_asked) && (topic.end.empty() || key < topic.end);
+        return (topic.is_wanted || topic.is_in_flight) && (topic.end.empty() || key < topic.end);
     }
 
     [[nodiscard]] Wanted take_due(std::int64_t now) {

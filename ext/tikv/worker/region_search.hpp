@@ -23,20 +23,20 @@ template <class Worker>
 class RegionSearch {
   protected:
     /// Ask PD for the Regions in the unknown key range around a key.
-    void ask(std::string_view key) {
+    void query_regions_around(std::string_view key) {
         tikv::KeyRange gap = self()._regions.snapshot()->gap_around(key);
         const tikv::KeyRange table = table_of(key);
         gap.start = std::max(gap.start, table.start);
         gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
-        self()._shared.questions.ask_range(std::move(gap));
+        self()._shared.pd_queries.query_range(std::move(gap));
     }
 
     /// Ask PD again for the Region that holds a key. The cached Region stays in use until PD answers.
-    void ask_again(std::string_view key) {
+    void refresh_region(std::string_view key) {
         if (const tikv::CachedRegion* const region = self()._regions.find(key); region != nullptr) {
-            self()._shared.questions.ask_range({std::string(region->start()), std::string(region->end())});
+            self()._shared.pd_queries.query_range({std::string(region->start()), std::string(region->end())});
         } else {
-            ask(key);
+            query_regions_around(key);
         }
     }
 
@@ -72,7 +72,7 @@ class RegionSearch {
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
-            self()._shared.questions.suspect_store(client.store_id);
+            self()._shared.pd_queries.suspect_store(client.store_id);
             self()._links.at(client.connection).leave();
         }
         auto [name, verdict] = tikv::region_error(error);
@@ -80,7 +80,7 @@ class RegionSearch {
             verdict.next = tikv::Next::relocate;
             if (error.kind == kvproto::RegionErrorKind::not_leader) {
                 // The Region exists, but its new leader is unknown. PD may learn of it before this store does.
-                ask_again(self().whole_key(client));
+                refresh_region(self().whole_key(client));
                 verdict.next = tikv::Next::pause;
             }
         }

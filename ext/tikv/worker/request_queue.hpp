@@ -91,9 +91,9 @@ class RequestQueue {
             client.wait = Wait::region;
             ++client.turn;
             if (region == nullptr) {
-                self().ask(key);
+                self().query_regions_around(key);
             } else {
-                self()._shared.questions.suspect_store(region->store_id);
+                self()._shared.pd_queries.suspect_store(region->store_id);
             }
             return;
         }

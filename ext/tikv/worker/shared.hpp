@@ -100,14 +100,14 @@ struct Shared final : SharedPhase {
     Plan plan;                                          ///< constant while threads run
     const std::unique_ptr<const loop::TlsContext> tls;  ///< null: no TLS
     tikv::RegionMap regions;
-    Questions questions;
-    LockQuestions lock_questions;
+    PdQueryQueue pd_queries;
+    LockQueryQueue lock_queries;
     loop::Resolver resolver;
     std::vector<Inbox> inboxes;
 
     /// Take the next PD queries. For each store that may be down, they include the key ranges of its Regions.
-    [[nodiscard]] Wanted questions_due(std::int64_t wait_ns) {
-        Wanted wanted = questions.take(wait_ns);
+    [[nodiscard]] Wanted take_due_pd_queries(std::int64_t wait_ns) {
+        Wanted wanted = pd_queries.take(wait_ns);
         regions.take_forgotten();  // PD's response will be newer
         const auto snapshot = regions.latest().first;
         for (const std::uint64_t store_id : wanted.stores) {
@@ -118,7 +118,7 @@ struct Shared final : SharedPhase {
 
     /// Notify all threads that these PD queries are complete. Update the Region cache with PD's response first.
     void reply(Wanted wanted, std::string problem) {
-        questions.completed(wanted);
+        pd_queries.completed(wanted);
         auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below
         const auto completed =
             std::make_shared<PdQueryResult>(tikv::joined(std::move(wanted.ranges)), std::move(problem),

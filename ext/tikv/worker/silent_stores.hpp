@@ -79,7 +79,7 @@ class UnresponsiveStores {
                              static_cast<std::uint64_t>(first_attempts));
             }
             if (connection->is_unresponsive()) {  // otherwise, the next connection shows whether the store is reachable
-                self()._shared.questions.suspect_store(connection->store_id());
+                self()._shared.pd_queries.suspect_store(connection->store_id());
                 _stores.unreachable(connection->store_id(), now, name, connection->detail());
             }
             for (const auto& [index, unsent] : waiting) {
@@ -100,7 +100,7 @@ class UnresponsiveStores {
         if (_stores.may_retry(client.store_id, now)) {
             self()._links.probe(client.store_id, address);
         }
-        self()._shared.questions.suspect_store(client.store_id);
+        self()._shared.pd_queries.suspect_store(client.store_id);
         ++client.attempts;
         const auto [name, detail] = _stores.reason(client.store_id);
         self().attempt_failed(client, index, name, detail, {tikv::Proof::attempt_dead, tikv::Next::pause}, now);
@@ -112,7 +112,7 @@ class UnresponsiveStores {
 
     void data_received(std::uint64_t store_id, std::int64_t at) {
         _stores.data_received(store_id, at);
-        self()._shared.questions.store_responded(store_id, at);
+        self()._shared.pd_queries.store_responded(store_id, at);
     }
 
     /// Query PD for the current leaders of overdue requests, and redirect the requests whose leader has moved. A store
@@ -136,9 +136,9 @@ class UnresponsiveStores {
                 continue;  // a store also answers the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
-                self()._shared.questions.suspect_store(client.store_id);
+                self()._shared.pd_queries.suspect_store(client.store_id);
             } else {
-                self().ask_again(key);
+                self().refresh_region(key);
             }
             if (!has_moved) {
                 continue;

@@ -55,10 +55,10 @@ class TimeSums {
         }
     }
 
-    void waited_for_timestamp(TimeAccount& account, std::int64_t asked_ns, std::int64_t now) {
-        end_delay(account, asked_ns);
+    void waited_for_timestamp(TimeAccount& account, std::int64_t requested_ns, std::int64_t now) {
+        end_delay(account, requested_ns);
         if (account.kind != TimeAccount::kNone) {
-            of(account).timestamps_ns += between(asked_ns, now);
+            of(account).timestamps_ns += between(requested_ns, now);
         }
     }
 

@@ -22,23 +22,23 @@ class TimestampStream final : public ServerStream {
         : ServerStream(address, tls, "/pdpb.PD/Tso"), _owner(owner), _id(id) {}
 
     [[nodiscard]] std::uint64_t store_id() const noexcept { return _id; }
-    [[nodiscard]] std::size_t in_flight() const noexcept override { return _is_asked ? 1 : 0; }
+    [[nodiscard]] std::size_t in_flight() const noexcept override { return _is_in_flight ? 1 : 0; }
     [[nodiscard]] static bool is_filling(std::size_t) noexcept { return true; }
 
     /// Request timestamps. The previous request must have been answered.
-    void ask(std::uint64_t cluster_id, std::uint64_t count) {
+    void request_timestamps(std::uint64_t cluster_id, std::uint64_t count) {
         const std::string request = kvproto::encode_tso_request(cluster_id, count);
         _request.clear();
         grpc::write_prefix(_request.extend(grpc::kPrefixSize), static_cast<std::uint32_t>(request.size()));
         _request.append(http2::as_bytes(request));
-        _is_asked = _is_unsent = true;
+        _is_in_flight = _is_unsent = true;
     }
 
   private:
     // ---- called by the base class
 
     void ready() noexcept override {}
-    [[nodiscard]] bool is_idle() const noexcept override { return !_is_asked; }
+    [[nodiscard]] bool is_idle() const noexcept override { return !_is_in_flight; }
     void prepare() override {
         if (_is_unsent) {
             _is_unsent = false;
@@ -47,7 +47,7 @@ class TimestampStream final : public ServerStream {
     }
     [[nodiscard]] bool received(std::string_view message) override {
         const bool is_answered = _owner.received(message, received_ns());
-        _is_asked = _is_asked && !is_answered;  // otherwise, the request is repeated on another connection
+        _is_in_flight = _is_in_flight && !is_answered;  // otherwise, the request is repeated on another connection
         return is_answered;
     }
     void released(std::uint64_t, http2::Sent) noexcept override {}
@@ -55,7 +55,7 @@ class TimestampStream final : public ServerStream {
     Owner& _owner;
     std::uint64_t _id;
     http2::Buffer _request;
-    bool _is_asked = false;
+    bool _is_in_flight = false;
     bool _is_unsent = false;
 };
 

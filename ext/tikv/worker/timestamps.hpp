@@ -63,18 +63,18 @@ class Timestamps {
 
     /// When `flush` must be called next, although no event occurs; -1: not at all.
     [[nodiscard]] std::int64_t next_try_ns() const noexcept {
-        return _asked.empty() && !_waiting.empty() ? _next_try_ns : -1;
+        return _in_flight.empty() && !_waiting.empty() ? _next_try_ns : -1;
     }
 
     /// Check whether PD still responds. Call this a few times per second.
     void check_responses(std::int64_t now) {
-        if (_asked.empty()) {
+        if (_in_flight.empty()) {
             _links.check_responses(now, [](const auto&) {});
             return;
         }
-        const std::int64_t waited_ns = now - _asked_ns;
+        const std::int64_t waited_ns = now - _sent_ns;
         if (waited_ns >= kLateNs) {
-            _shared.questions.ask_pd_leader();
+            _shared.pd_queries.query_pd_leader();
         }
         const auto pd = _shared.pd_leader();
         _links.check_responses(now, [&](auto& connection) {
@@ -94,14 +94,14 @@ class Timestamps {
 
     [[nodiscard]] bool received(std::string_view message, std::int64_t now) {
         kvproto::Timestamps told;
-        if (!kvproto::read_tso_response(message, told) || told.has_error || told.count != _asked.size() ||
+        if (!kvproto::read_tso_response(message, told) || told.has_error || told.count != _in_flight.size() ||
             told.last < _last + told.count) {
             return false;
         }
         _last = told.last;
         _failures = 0;
         _problem.clear();
-        std::swap(_asked, _served);
+        std::swap(_in_flight, _served);
         std::uint64_t timestamp = told.last - told.count;
         for (const Waiting& one : _served) {
             _owner.timestamp_arrived(one.client, one.turn, ++timestamp, now);
@@ -122,7 +122,7 @@ class Timestamps {
     };
 
     void request(std::int64_t now) {
-        if (_waiting.empty() || !_asked.empty() || now < _next_try_ns) {
+        if (_waiting.empty() || !_in_flight.empty() || now < _next_try_ns) {
             return;
         }
         const auto pd = _shared.pd_leader();
@@ -132,19 +132,19 @@ class Timestamps {
         }
         const auto first = _waiting.begin();
         const auto last = first + static_cast<std::ptrdiff_t>(std::min(_waiting.size(), kMaxPerRequest));
-        _asked.assign(first, last);
+        _in_flight.assign(first, last);
         _waiting.erase(first, last);
-        _asked_ns = now;
+        _sent_ns = now;
         const std::uint32_t number = _links.connection_to(kPd, pd->address);
-        _links.at(number).ask(pd->cluster_id, _asked.size());
+        _links.at(number).request_timestamps(pd->cluster_id, _in_flight.size());
         _links.mark_dirty(number);
     }
 
     void drain_lost(std::int64_t now) {
         while (const auto connection = _links.take_lost()) {
             if (connection->in_flight() != 0) {
-                _waiting.insert(_waiting.begin(), _asked.begin(), _asked.end());
-                _asked.clear();
+                _waiting.insert(_waiting.begin(), _in_flight.begin(), _in_flight.end());
+                _in_flight.clear();
             }
             failed(connection->address() + ": " + connection->detail(), now);
         }
@@ -153,7 +153,7 @@ class Timestamps {
     void failed(std::string problem, std::int64_t now) {
         _problem = std::move(problem);
         _next_try_ns = now + tikv::pause_ns(tikv::Pause::region, ++_failures, _chance.next());
-        _shared.questions.ask_pd_leader();
+        _shared.pd_queries.query_pd_leader();
     }
 
     Owner& _owner;
@@ -161,9 +161,9 @@ class Timestamps {
     Connections<Timestamps, TimestampStream<Timestamps>> _links;
     SplitMix64 _chance;
     std::vector<Waiting> _waiting;
-    std::vector<Waiting> _asked;   ///< the clients that the request in flight serves
-    std::vector<Waiting> _served;  ///< scratch space, kept to avoid allocations
-    std::int64_t _asked_ns = 0;
+    std::vector<Waiting> _in_flight;  ///< the clients that the request in flight serves
+    std::vector<Waiting> _served;     ///< scratch space, kept to avoid allocations
+    std::int64_t _sent_ns = 0;
     std::int64_t _next_try_ns = 0;
     std::uint64_t _last = 0;
     std::uint32_t _failures = 0;

@@ -496,11 +496,11 @@ class Transactions {
         if (client.attempts <= kShortPauses && client.stage != Stage::lock) {  // else the store has waited
             return pause(client, index, short_pause_ns(client), now);
         }
-        LockQuestion question;
-        question.start_ts = of(client).start_ts;
-        question.lock = error.body;
-        question.is_write = client.writes() || client.stage == Stage::lock;
-        ask_about(client, index, std::move(question), error.lock_ts);
+        LockQuery query;
+        query.start_ts = of(client).start_ts;
+        query.lock = error.body;
+        query.is_write = client.writes() || client.stage == Stage::lock;
+        submit_lock_query(client, index, std::move(query), error.lock_ts);
     }
 
     [[nodiscard]] std::int64_t short_pause_ns(const Client& client) {
@@ -510,11 +510,11 @@ class Transactions {
         self().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
     }
 
-    void ask_about(Client& client, std::uint32_t index, LockQuestion question, std::uint64_t lock_ts) {
+    void submit_lock_query(Client& client, std::uint32_t index, LockQuery query, std::uint64_t lock_ts) {
         client.wait = Wait::lock;
-        question.ticket = {self()._number, index, ++client.turn, lock_ts};
-        question.deadline_ns = client.deadline_ns;
-        self()._shared.lock_questions.ask(std::move(question));
+        query.ticket = {self()._number, index, ++client.turn, lock_ts};
+        query.deadline_ns = client.deadline_ns;
+        self()._shared.lock_queries.submit(std::move(query));
     }
 
     void lock_checked(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
@@ -552,11 +552,11 @@ class Transactions {
         self()._operations.remove(index);
         client.deadline_ns = now + self()._plan.timeout_ns;
         self()._operations.add(index);
-        LockQuestion question;
-        question.start_ts = txn.start_ts;
-        question.keys = keys_of(client);
-        question.primary = question.keys[txn.primary];
-        ask_about(client, index, std::move(question), txn.start_ts);
+        LockQuery query;
+        query.start_ts = txn.start_ts;
+        query.keys = keys_of(client);
+        query.primary = query.keys[txn.primary];
+        submit_lock_query(client, index, std::move(query), txn.start_ts);
     }
 
     void settled(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {

@@ -268,7 +268,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         const bool in_flight = client.wait == Wait::response;
         if (in_flight) {
             _store_counts.failed(client.store_id, now - client.sent_ns);
-            ask_again(whole_key(client));  // the Region may have a new leader
+            refresh_region(whole_key(client));  // the Region may have a new leader
         }
         if (client.wait == Wait::timestamp) {
             _times.waited_for_timestamp(client.times, client.sent_ns, now);

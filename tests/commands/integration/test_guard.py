@@ -23,7 +23,7 @@ from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_calls import CallFailed
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.existing_table import ask, is_empty
+from ycsbpy.jobs.existing_table import is_empty, query_table
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -170,7 +170,7 @@ def test_the_schema_of_tidb_is_neither_written_nor_dropped():
     with MiniCluster(stores=1) as cluster:
         pd, txn = cluster.pd_address, "-p tikv.type=txn"
         config = config_of(pd, **{"tikv.type": "txn"})
-        ask("tikv", config, None, put, None)
+        query_table("tikv", config, None, put, None)
         for line in (
             ["drop --table mDB --all-keys --yes"],
             ["drop --table mDB:1 --all-keys --yes"],
@@ -183,7 +183,7 @@ def test_the_schema_of_tidb_is_neither_written_nor_dropped():
             assert "TiDB keeps its schema" in refused.output, line
         assert command(pd, f"load -P workloada -p recordcount=3 --table mDB --force {txn}").exit_code == 0
         assert "3 " in command(pd, f"drop --table mDB --all-keys --yes --force {txn}").stdout
-        assert ask("tikv", config, None, get, None) == b"{}"
+        assert query_table("tikv", config, None, get, None) == b"{}"
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
-from ycsbpy.jobs.existing_table import ask
+from ycsbpy.jobs.existing_table import query_table
 from ycsbpy.tables.description import manifest_properties
 from ycsbpy.tables.load_parts import Part
 
@@ -27,7 +27,7 @@ def begin(table, **more):
 
 def store(table, name, value):
     config = ycsbpy.make_config(table)
-    ask("tikv", config, None, lambda _, opened: opened.write(name, json.dumps(value)), None)
+    query_table("tikv", config, None, lambda _, opened: opened.write(name, json.dumps(value)), None)
 
 
 def resume(table, **more):

@@ -162,7 +162,7 @@ def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
     async def main():
         calls, pool = Calls(60, refusal), kind(Objects())
         await pool.open()
-        task = asyncio.create_task(calls.ask(pool, hang) if asks else calls.run(pool, READS, hang))
+        task = asyncio.create_task(calls.run_admin(pool, hang) if asks else calls.run(pool, READS, hang))
         await asyncio.sleep(0)
         task.cancel()
         await asyncio.wait([task])
@@ -202,7 +202,7 @@ def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
         await for_notes.open()
         for _ in range(100):
             assert (await calls.run(pool, WRITES, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
-        assert await calls.ask(for_notes, answer) == OK
+        assert await calls.run_admin(for_notes, answer) == OK
         assert [one.open for one in connector.made] == [False, False, True, True]
 
     problems = reported(main())
@@ -216,7 +216,7 @@ def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_appli
     async def main():
         pool = kind(Demoted())
         with pytest.raises(ClusterError):
-            await Calls(60, refusal).ask(pool, fail, KeyError(outcome))
+            await Calls(60, refusal).run_admin(pool, fail, KeyError(outcome))
         assert len(pool.connector.made) == tries
 
     asyncio.run(main())

@@ -85,7 +85,7 @@ def test_a_region_replaces_the_cached_one_that_held_its_key_and_no_other() -> No
         asked = [(b"a", b"", b"c"), (b"d", b"c", b"m"), (b"x", b"m", b""), (b"d", b"b", b"m")]
         for key, start, end in asked:  # the last Region is the result of a merge
             directory.region_now = RegionRoute(7, start, end, 1, 1, PEERS, 11, {1: "host:1"})
-            await calls._ask(key)
+            await calls._fetch_region(key)
         assert calls._starts == [b"", b"b", b"m"] == sorted(calls._regions)
 
     asyncio.run(test())

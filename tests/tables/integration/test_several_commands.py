@@ -14,7 +14,7 @@ from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.described_job import job_for
-from ycsbpy.jobs.existing_table import ask
+from ycsbpy.jobs.existing_table import query_table
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables import users
 
@@ -33,7 +33,7 @@ def notes(table):
     async def read(_, opened):
         return opened.metadata
 
-    return ask("tikv", ycsbpy.make_config(table), None, read, None)
+    return query_table("tikv", ycsbpy.make_config(table), None, read, None)
 
 
 def stoppable(command, properties, stop):
@@ -81,7 +81,7 @@ def test_a_killed_command_blocks_nothing(table, monkeypatch):
     monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.3)
     ycsbpy.load(properties=table, recordcount=10)
     text = json.dumps(asdict(users.User("load", is_admitted=True)))
-    ask("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write("user-1", text), None)
+    query_table("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write("user-1", text), None)
     assert ycsbpy.drop(properties=table).deleted == 10
     assert notes(table) == {}
 

@@ -197,7 +197,7 @@ class ProcessBackend(ABC):
             here = [running for running in group if running.child.returncode is None]
             for running in here:
                 self._context.notify(f"Wait {running.instance.role}({running.child.pid}) to quit...")
-                running.child.ask_to_stop()
+                running.child.request_stop()
             for running in group:
                 running.child.stop(max(0.0, deadline - time.monotonic()))
                 self._context.supervisor.ended(running.child)

@@ -113,7 +113,7 @@ class Calls:
         finally:
             self._begun.pop(task, None)
 
-    async def ask(
+    async def run_admin(
         self, connections: Connections[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
     ) -> T:
         """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
@@ -122,11 +122,11 @@ class Calls:
         own errors. After a rejection such as "read only", the call is retried once on a new connection.
         """
         try:
-            return await self._ask_once(connections, work, arguments, seconds or self.seconds)
+            return await self._run_admin_once(connections, work, arguments, seconds or self.seconds)
         except _WrongServerError:
-            return await self._ask_once(connections, work, arguments, seconds or self.seconds)
+            return await self._run_admin_once(connections, work, arguments, seconds or self.seconds)
 
-    async def _ask_once(
+    async def _run_admin_once(
         self, connections: Connections[C], work: Callable[..., Awaitable[T]], arguments: Sequence[Any], seconds: float
     ) -> T:
         connector = connections.connector

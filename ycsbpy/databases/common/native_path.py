@@ -162,8 +162,8 @@ class ServerAdapter(EngineAdapter):
     def _outdated_tickets(self, ticket: bytes, message: bytes) -> Words:
         return self.connections.outdated_tickets(int(ticket), message.decode(errors="replace"))
 
-    def _dispatch_query(self, question: Sequence[bytes]) -> Words:
-        topic, *words = question
+    def _dispatch_query(self, query: Sequence[bytes]) -> Words:
+        topic, *words = query
         if topic == b"outdated":
             return self._outdated_tickets(*words)
         if topic != b"error":

@@ -102,7 +102,7 @@ class Sampler:
         self._look, self._pause_s, self._has_pooler, self._close = look, pause_s, has_pooler, close
         self._min_pause_s = min_pause_s
         self._task: asyncio.Task[None] | None = None
-        self._is_asking = self._must_stop = False
+        self._is_polling = self._must_stop = False
         self._samples = self._failures = self._max_sessions = 0
         self._why_failed = self._foreign_session = ""
         self._hits: Counter[tuple[str, str]] = Counter()
@@ -122,7 +122,7 @@ class Sampler:
         if task is None:
             return
         try:
-            if self._is_asking:
+            if self._is_polling:
                 await asyncio.wait([task], timeout=_STOP_TIMEOUT_S)
         finally:
             task.cancel()
@@ -149,7 +149,7 @@ class Sampler:
             last_s = now_s
 
     async def _look_in_time(self) -> Look | None:
-        self._is_asking = True
+        self._is_polling = True
         try:
             async with asyncio.timeout(_POLL_TIMEOUT_S):
                 return await self._look()
@@ -158,7 +158,7 @@ class Sampler:
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the run must go on
             self._why_failed = printable(one_line(error), 200)
         finally:
-            self._is_asking = False
+            self._is_polling = False
         self._failures += 1
         return None
 

@@ -155,7 +155,7 @@ def size_text(size: object) -> str | None:
 
 class _TimedReading(NamedTuple):
     reading: Reading
-    asked_s: float
+    requested_s: float
     received_s: float
     machine: Mapping[str, float]
 
@@ -230,21 +230,23 @@ class ServerWatcher:
         with suppress(Exception):  # the reading reports why a server does not respond
             async with asyncio.timeout(_READ_TIMEOUT_S):
                 while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_MIN_PINGS - 1 :]) < _PINGS_S:
-                    asked_s = monotonic()
+                    requested_s = monotonic()
                     await self._ping()
-                    times_s.append(monotonic() - asked_s)
+                    times_s.append(monotonic() - requested_s)
         return min(times_s[1:], default=0.0)
 
     async def _read_with_times(self) -> _TimedReading:
-        asked_s = monotonic()
+        requested_s = monotonic()
         reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
-        return _TimedReading(reading or Reading(gap=f"{EVERYTHING} ({why_not})"), asked_s, monotonic(), machine_ticks())
+        return _TimedReading(
+            reading or Reading(gap=f"{EVERYTHING} ({why_not})"), requested_s, monotonic(), machine_ticks()
+        )
 
-    async def _try_request(self, question: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
+    async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
             async with asyncio.timeout(seconds + _ROUND_TRIPS_OF_READING * self._round_trip_s):
-                return await question, ""
+                return await request, ""
         except TimeoutError:
             return None, f"no response within {seconds:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
@@ -313,7 +315,7 @@ def _has_restarted(before: Sample, after: Sample, min_elapsed_s: float, max_elap
 
 def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
     """Return the counter deltas between two readings, and a message about any server that was excluded."""
-    min_elapsed_s, max_elapsed_s = last.asked_s - first.received_s, last.received_s - first.asked_s
+    min_elapsed_s, max_elapsed_s = last.requested_s - first.received_s, last.received_s - first.requested_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
     for address, before in first.reading.samples.items():

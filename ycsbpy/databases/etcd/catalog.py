@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.databases.common.records import from_json
-from ycsbpy.databases.etcd.checks import ask_if_allowed, check_not_pd, check_writable, metadata_prefix
+from ycsbpy.databases.etcd.checks import check_not_pd, check_writable, metadata_prefix, send_if_allowed
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import table_prefix
 from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
@@ -36,53 +36,53 @@ _SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free 
 
 
 class EtcdCatalog(Catalog):
-    def __init__(self, ask: Callable[[object], Awaitable[Any]], *, force: bool) -> None:
-        self._ask = ask
+    def __init__(self, send: Callable[[object], Awaitable[Any]], *, force: bool) -> None:
+        self._send = send
         self._force = force
 
     async def notes(self, table: str) -> dict[str, str]:
         prefix = metadata_prefix(table)
-        response = await ask_if_allowed(self._ask, RangeRequest(key=prefix, range_end=_end(prefix)))
+        response = await send_if_allowed(self._send, RangeRequest(key=prefix, range_end=_end(prefix)))
         if response is None:  # `check_intent` warns about the missing permission
             return {}
         return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in response.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._ask(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
+        await self._send(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._ask(DeleteRangeRequest(key=metadata_prefix(table) + name.encode()))
+        await self._send(DeleteRangeRequest(key=metadata_prefix(table) + name.encode()))
 
     async def is_empty(self, table: str) -> bool:
         prefix = table_prefix(table)
-        return not (await self._ask(RangeRequest(key=prefix, range_end=_end(prefix), limit=1, keys_only=True))).kvs
+        return not (await self._send(RangeRequest(key=prefix, range_end=_end(prefix), limit=1, keys_only=True))).kvs
 
     async def create(self, table: str) -> None:
-        await check_not_pd(self._ask, force=self._force)
+        await check_not_pd(self._send, force=self._force)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         prefix, has_deleted = table_prefix(table), False
         start, end = prefix + selection.start, _end(prefix + selection.start)
-        await check_writable(self._ask, table, start)
-        while page := (await self._ask(RangeRequest(key=start, range_end=end, limit=_PAGE, keys_only=True))).kvs:
+        await check_writable(self._send, table, start)
+        while page := (await self._send(RangeRequest(key=start, range_end=end, limit=_PAGE, keys_only=True))).kvs:
             chosen = await selection.choose([pair.key[len(prefix) :] for pair in page], partial(self._rows, prefix))
             start = page[-1].key + b"\0"
             if len(chosen) == len(page):
-                await self._ask(DeleteRangeRequest(key=page[0].key, range_end=start))
+                await self._send(DeleteRangeRequest(key=page[0].key, range_end=start))
             else:
-                await self._ask_all([RequestOp(delete_range=DeleteRangeRequest(key=prefix + key)) for key in chosen])
+                await self._send_all([RequestOp(delete_range=DeleteRangeRequest(key=prefix + key)) for key in chosen])
             has_deleted = has_deleted or bool(chosen)
         return [_SPACE] if has_deleted else []
 
     async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        responses = await self._ask_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
+        responses = await self._send_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
         pairs = (pair for response in responses for pair in response.range.kvs)
         return {pair.key[len(prefix) :]: from_json(pair.value) for pair in pairs}
 
-    async def _ask_all(self, requests: Sequence[RequestOp]) -> list[Any]:
+    async def _send_all(self, requests: Sequence[RequestOp]) -> list[Any]:
         responses: list[Any] = []
         for at in range(0, len(requests), MAX_TXN_REQUESTS):
-            responses += (await self._ask(TxnRequest(success=requests[at : at + MAX_TXN_REQUESTS]))).responses
+            responses += (await self._send(TxnRequest(success=requests[at : at + MAX_TXN_REQUESTS]))).responses
         return responses
 
 

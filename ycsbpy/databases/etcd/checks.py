@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.capabilities import Intent
 
-    Ask = Callable[[object], Awaitable[Any]]
+    SendRequest = Callable[[object], Awaitable[Any]]
 
-__all__ = ["ask_if_allowed", "check_intent", "check_not_pd", "check_writable", "metadata_prefix"]
+__all__ = ["check_intent", "check_not_pd", "check_writable", "metadata_prefix", "send_if_allowed"]
 
 _KEY_OF_PD = b"/pd/cluster_id"
 
@@ -27,10 +27,10 @@ def metadata_prefix(table: str) -> bytes:
     return b"ycsbpy.tables:" + table_prefix(table)
 
 
-async def ask_if_allowed(ask: Ask, request: object) -> Any:
+async def send_if_allowed(send: SendRequest, request: object) -> Any:
     """Send a request and return the response, or ``None`` if permission is denied."""
     try:
-        return await ask(request)
+        return await send(request)
     except ClusterError as error:
         cause = error.__cause__
         if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.PERMISSION_DENIED:
@@ -38,43 +38,43 @@ async def ask_if_allowed(ask: Ask, request: object) -> Any:
         raise
 
 
-async def check_intent(ask: Ask, intent: Intent) -> None:
+async def check_intent(send: SendRequest, intent: Intent) -> None:
     """Raise ``UsageError`` if the job would write to a TiKV cluster's PD, or the user lacks a permission."""
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
     if intent.writes:
-        await check_not_pd(ask, force=config.boolean("force"))
-        await check_writable(ask, table, key)
-    if await ask_if_allowed(ask, RangeRequest(key=key, keys_only=True)) is None:
+        await check_not_pd(send, force=config.boolean("force"))
+        await check_writable(send, table, key)
+    if await send_if_allowed(send, RangeRequest(key=key, keys_only=True)) is None:
         raise _missing_right_error("read", table)
     prefix = metadata_prefix(table)
-    if not config.boolean("ignoremanifest") and await ask_if_allowed(ask, RangeRequest(key=prefix)) is None:
+    if not config.boolean("ignoremanifest") and await send_if_allowed(send, RangeRequest(key=prefix)) is None:
         intent.warn(
             f"the user may not read the prefix {printable(prefix.decode(errors='replace'))}, so the table has no "
             "manifest, and commands do not notice each other"
         )
 
 
-async def check_not_pd(ask: Ask, *, force: bool) -> None:
+async def check_not_pd(send: SendRequest, *, force: bool) -> None:
     """Raise ``UsageError`` if the server is the PD of a TiKV cluster, unless ``force`` is set.
 
     PD embeds etcd and has the same default port. A load could fill PD's storage, which stops the TiKV cluster.
     """
-    response = await ask_if_allowed(ask, RangeRequest(key=_KEY_OF_PD, keys_only=True))
+    response = await send_if_allowed(send, RangeRequest(key=_KEY_OF_PD, keys_only=True))
     if response is not None and response.kvs and not force:
         raise UsageError(
             "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; name another etcd, or add --force"
         )
 
 
-async def check_writable(ask: Ask, table: str, key: bytes) -> None:
+async def check_writable(send: SendRequest, table: str, key: bytes) -> None:
     """Raise an error if the user may not write ``key``.
 
     Nothing is written: etcd checks the permissions for both branches of a transaction, but a transaction without a
     condition never runs its ``failure`` branch.
     """
     try:
-        response = await ask_if_allowed(ask, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
+        response = await send_if_allowed(send, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
     except ClusterError:  # a full etcd can still delete; other errors will show in the operations
         return
     if response is None:

@@ -51,7 +51,7 @@ _EARLY_ACK_VERSIONS = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 finished (etcd issue 14370)."""
 
 
-async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Awaitable[Any]]) -> Reading:
+async def read_etcd(members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]) -> Reading:
     responses = await asyncio.gather(*(asyncio.to_thread(_metrics, member) for member in members))
     samples, found, gap, silent = {}, [], "", ""
     for member, metrics in zip(members, responses, strict=True):
@@ -64,7 +64,7 @@ async def read_etcd(members: Sequence[EtcdConnector], ask: Callable[[object], Aw
         samples[member.address] = Sample(counters, metrics["server_id"])
         found.append(metrics)
     try:
-        listed = (await ask(MemberListRequest())).members
+        listed = (await send(MemberListRequest())).members
     except ClusterError:
         listed, gap = (), gap or "the number of etcd's members (it does not list them)"
     voters = {f"{member.id:x}" for member in listed if not member.is_learner}

@@ -50,8 +50,8 @@ class EtcdDriver(Driver):
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.record_update_hint(intent),
-        check_server=lambda driver, intent: check_intent(driver.ask, intent),
-        watcher=lambda driver: MemberWatcher(driver.members, driver.ask),
+        check_server=lambda driver, intent: check_intent(driver.request, intent),
+        watcher=lambda driver: MemberWatcher(driver.members, driver.request),
         native=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
     properties = PROPERTIES
@@ -63,7 +63,7 @@ class EtcdDriver(Driver):
         self._calls = Calls(config.number("etcd.timeout"), refusal)
         self._fields = Fields(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
-        self._catalog = EtcdCatalog(self.ask, force=config.boolean("force"))
+        self._catalog = EtcdCatalog(self.request, force=config.boolean("force"))
         self._info: dict[str, str] = {}
 
     @classmethod
@@ -197,8 +197,8 @@ class EtcdDriver(Driver):
                 responses += [getattr(each, each.WhichOneof("response")) for each in response.responses]
         return responses
 
-    async def ask(self, request: object) -> Any:
-        return await self._calls.ask(self.members, Channel.call, request)
+    async def request(self, request: object) -> Any:
+        return await self._calls.run_admin(self.members, Channel.call, request)
 
 
 def _changed_record(read: Any, values: Mapping[str, bytes]) -> bytes | Result:

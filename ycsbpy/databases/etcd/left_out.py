@@ -22,8 +22,8 @@ __all__ = ["MemberWatcher"]
 class MemberWatcher(ServerWatcher):
     """Reads etcd's counters during a phase, and warns about unreachable members, whose load went to the others."""
 
-    def __init__(self, members: MemberConnections, ask: Callable[[object], Awaitable[object]]) -> None:
-        super().__init__(lambda: read_etcd(members.connectors, ask), lambda: ask(MemberListRequest()))
+    def __init__(self, members: MemberConnections, send: Callable[[object], Awaitable[object]]) -> None:
+        super().__init__(lambda: read_etcd(members.connectors, send), lambda: send(MemberListRequest()))
         self._members = members
 
     async def begin(self, *, reads: bool) -> None:

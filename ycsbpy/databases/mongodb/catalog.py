@@ -57,33 +57,33 @@ class MongoCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         try:
-            entries = await self.ask(self._metadata_collection(table).find({"_id.table": table}).to_list)
+            entries = await self.run_in_session(self._metadata_collection(table).find({"_id.table": table}).to_list)
         except _NotAllowedError:  # go-ycsb needs rights only on the table
             return {}
         return {str(entry["_id"].get("name")): str(entry.get("text")) for entry in entries}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         entries, entry = self._metadata_collection(table), _metadata_filter(table, name)
-        await self._calls.ask(
+        await self._calls.run_admin(
             self._sessions, lambda session: entries.replace_one(entry, {"text": text}, upsert=True, session=session)
         )
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._calls.ask(
+        await self._calls.run_admin(
             self._sessions,
             lambda session: self._metadata_collection(table).delete_one(_metadata_filter(table, name), session=session),
         )
 
     async def is_empty(self, table: str) -> bool:
         try:
-            return await self.ask(partial(self._collection(table).find_one, {}, ["_id"])) is None
+            return await self.run_in_session(partial(self._collection(table).find_one, {}, ["_id"])) is None
         except _NotAllowedError:  # a load needs only the privilege to insert
             return False
 
     async def check_access(self, table: str) -> None:
         """Raise ``UsageError`` unless the workload can read the table with its own read preference."""
         try:
-            await self.ask(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
+            await self.run_in_session(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 
@@ -101,7 +101,7 @@ class MongoCatalog(Catalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         home = self._databases.home_of(table)
         listing = _names_only(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
-        found = documents_of(await self.ask(lambda: home.on_primary.command(listing)))
+        found = documents_of(await self.run_in_session(lambda: home.on_primary.command(listing)))
         if not found:
             return ()
         if not selection.all_keys:
@@ -118,10 +118,10 @@ class MongoCatalog(Catalog):
                 if not layout.is_plain:
                     remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {reason}"]
         if home.name == ADMIN and is_router(await self.command_if_allowed(ADMIN, {"isMaster": 1})):
-            await self.ask(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
+            await self.run_in_session(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
             selection.emptied_whole()
             return ["a sharded cluster cannot drop a collection in admin"]
-        await self.ask(lambda: home.on_primary.drop_collection(table), UNMEASURED_S)
+        await self.run_in_session(lambda: home.on_primary.drop_collection(table), UNMEASURED_S)
         selection.dropped_whole()
         return remarks
 
@@ -139,14 +139,16 @@ class MongoCatalog(Catalog):
                 return reason_of(error)
             return ""
 
-        return await self.ask(delete_nothing)
+        return await self.run_in_session(delete_nothing)
 
     async def _empty(self, table: str, selection: Selection) -> None:
         """Delete the records page by page. MongoDB cannot truncate, and a recreated collection would lack its chunks
         and zones."""
         async for page in self._pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
-            await self.ask(partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), UNMEASURED_S)
+            await self.run_in_session(
+                partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), UNMEASURED_S
+            )
         selection.emptied_whole()
 
     async def _check_rules(self, table: str, description: Document, selection: Selection) -> None:
@@ -155,12 +157,14 @@ class MongoCatalog(Catalog):
         for option in _OF_APPLICATIONS:
             if description.get("options", {}).get(option):
                 selection.refuse(f"it has the option {option}")
-        indexes = await self.ask(self._collection(table).index_information)
+        indexes = await self.run_in_session(self._collection(table).index_information)
         selection.check_fields(field for index in indexes.values() for field, _ in index["key"] if field != "_id")
 
     async def _check_records(self, table: str, selection: Selection) -> None:
         for direction in (1, -1):  # other types than strings are at the ends of the index
-            end = await self.ask(partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)]))
+            end = await self.run_in_session(
+                partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)])
+            )
             if end is not None and type(end["_id"]) is not str:
                 selection.refuse("it has an _id that is not a string")
         async for page in self._pages(table):
@@ -170,12 +174,14 @@ class MongoCatalog(Catalog):
         """Yield all string keys in sorted order, one page at a time."""
         collection = self._collection(table)
         after: Document = {"$gte": ""}
-        while page := await self.ask(collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list):
+        while page := await self.run_in_session(
+            collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list
+        ):
             yield [document["_id"].encode() for document in page]
             after = {"$gt": page[-1]["_id"]}
 
     async def _rows(self, table: str, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        documents = await self.ask(
+        documents = await self.run_in_session(
             self._collection(table).find({"_id": {"$in": [key.decode() for key in keys]}}).to_list
         )
         return {document["_id"].encode(): fields_of(document) for document in documents}
@@ -183,15 +189,15 @@ class MongoCatalog(Catalog):
     async def command_if_allowed(self, database: str, command: Document) -> Document:
         """Run a command on the primary. Return an empty response if the command is forbidden or unsupported."""
 
-        async def ask() -> Document:
+        async def send() -> Document:
             try:
                 return await self._databases.usual.on_primary.client[database].command(command)
             except OperationFailure:
                 return {}
 
-        return await self.ask(ask)
+        return await self.run_in_session(send)
 
-    async def ask(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
+    async def run_in_session(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
         """Run ``work`` on a pooled session, with a timeout.
 
         A missing privilege raises ``UsageError``, because nothing was changed and a retry cannot help.
@@ -207,7 +213,7 @@ class MongoCatalog(Catalog):
                     raise
                 raise _NotAllowedError(f"mongodb: {reason_of(error)}") from None
 
-        return await self._calls.ask(self._sessions, attempt, seconds=seconds)
+        return await self._calls.run_admin(self._sessions, attempt, seconds=seconds)
 
 
 def fields_of(document: Document) -> dict[str, bytes] | None:

@@ -11,7 +11,7 @@ from ycsbpy.databases.mongodb.write_concern import is_router, write_setup
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.sessions import Document
-    from ycsbpy.databases.mongodb.write_concern import Ask
+    from ycsbpy.databases.mongodb.write_concern import RunAdminCommand
 
 __all__ = ["read_mongodb"]
 
@@ -37,14 +37,18 @@ _COUNTERS: Table = {
 }
 
 
-async def read_mongodb(ask: Ask, address: str, concern: Document, database: str, layout: str) -> Reading:
+async def read_mongodb(
+    run_command: RunAdminCommand, address: str, concern: Document, database: str, layout: str
+) -> Reading:
     """Read the server's settings and counters.
 
     ``concern`` is the job's write concern. ``database`` and ``layout`` describe the job's table.
     """
-    hello, status = await ask({"isMaster": 1}), _with_dotted_names(await ask({"serverStatus": 1}))
+    hello, status = await run_command({"isMaster": 1}), _with_dotted_names(await run_command({"serverStatus": 1}))
     cache = {"WiredTiger's cache": size_text(status.get("wiredTiger.cache.maximum bytes configured"))}
-    setup = replace(await write_setup(ask, hello, concern, database), settings=chosen(cache, cache), layout=layout)
+    setup = replace(
+        await write_setup(run_command, hello, concern, database), settings=chosen(cache, cache), layout=layout
+    )
     if status.get("storageEngine.persistent") is False:
         setup = replace(setup, syncs=False)
     if not status:

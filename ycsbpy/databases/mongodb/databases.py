@@ -64,16 +64,16 @@ class Databases:
 
     async def search_admin(self) -> None:
         """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
-        listing = await self._ask_admin({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
+        listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in documents_of(listing)}
         if METADATA_COLLECTION in names:
-            recorded = await self._ask_admin({"distinct": METADATA_COLLECTION, "key": "_id.table"})
+            recorded = await self._run_admin_command({"distinct": METADATA_COLLECTION, "key": "_id.table"})
             names.update(map(str, recorded.get("values", ())))
         self._tables_in_admin = {name for name in names if not name.startswith("system.")}
-        self._privileges = privileges_of(await self._ask_admin({"connectionStatus": 1, "showPrivileges": True}))
+        self._privileges = privileges_of(await self._run_admin_command({"connectionStatus": 1, "showPrivileges": True}))
         self._homes.clear()
 
-    async def _ask_admin(self, command: Document) -> Document:
+    async def _run_admin_command(self, command: Document) -> Document:
         try:
             return await self._admin.as_workload.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
         except OperationFailure:  # the user may not use admin, and so has no table there

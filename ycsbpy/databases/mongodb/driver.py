@@ -107,9 +107,9 @@ class MongoDriver(Driver):
         return cls(config)
 
     async def open(self) -> None:
-        self._version = (await self._ask({"buildInfo": 1}))["version"]
+        self._version = (await self._run_command({"buildInfo": 1}))["version"]
         if self.databases.must_search:
-            await self._calls.ask(self._sessions, lambda _: self.databases.search_admin())
+            await self._calls.run_admin(self._sessions, lambda _: self.databases.search_admin())
 
     def check_job(self, intent: Intent) -> None:
         checks.check_record_size(intent)
@@ -129,7 +129,7 @@ class MongoDriver(Driver):
             if intent.loads:
                 await self._check_writes(intent, database)
             return
-        if privileges := privileges_of(await self._ask_if_known({"connectionStatus": 1, "showPrivileges": True})):
+        if privileges := privileges_of(await self._run_if_supported({"connectionStatus": 1, "showPrivileges": True})):
             checks.check_privileges(intent, database, privileges, self.databases.unused_database())
         else:
             await self._catalog.check_access(table)
@@ -139,12 +139,12 @@ class MongoDriver(Driver):
             self._catalog.plan_reload(table)
 
     async def _check_writes(self, intent: Intent, database: str) -> None:
-        ask, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
+        run_command, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
         # a scenario may use any type
         collections = [] if intent.is_scenario else await self._catalog.listed(intent.table)
-        checks.check_writable(await ask(ADMIN, {"isMaster": 1}), copies, collections)
+        checks.check_writable(await run_command(ADMIN, {"isMaster": 1}), copies, collections)
         if checks.waits_for_others(copies):
-            checks.check_write_concern(copies, await ask(database, checks.empty_write(intent.table, copies)))
+            checks.check_write_concern(copies, await run_command(database, checks.empty_write(intent.table, copies)))
         checks.check_room(intent, await self._catalog.layout(intent.table))
 
     async def ping(self) -> None:
@@ -155,9 +155,9 @@ class MongoDriver(Driver):
         with suppress(ClusterError, TimeoutError):  # still read the counters if a lock or a dead shard blocks this
             async with asyncio.timeout(_LAYOUT_S):
                 self._layout = await self._layout_text()
-        ask = partial(self._catalog.command_if_allowed, ADMIN)
+        run_command = partial(self._catalog.command_if_allowed, ADMIN)
         concern, database = self._client.write_concern.document, self.databases.home_of(self._table).name
-        reading = await read_mongodb(ask, self.connector.address, concern, database, self._layout)
+        reading = await read_mongodb(run_command, self.connector.address, concern, database, self._layout)
         return replace(reading, sampler=mongodb_sampler(self._client, reading.setup))
 
     async def _layout_text(self) -> str:
@@ -166,16 +166,16 @@ class MongoDriver(Driver):
         layouts = {name: await self._catalog.layout(name) for name in self._own_tables}
         return printable(", ".join(f"{name} ({layout})" for name, layout in layouts.items() if str(layout)), 400)
 
-    async def _ask(self, command: Document) -> Document:
-        return await self._calls.ask(self._sessions, self._read_command, self._table, command)
+    async def _run_command(self, command: Document) -> Document:
+        return await self._calls.run_admin(self._sessions, self._read_command, self._table, command)
 
-    async def _ask_if_known(self, command: Document) -> Document:
+    async def _run_if_supported(self, command: Document) -> Document:
         """Run a command, and return an empty response if the server rejects it.
 
         MongoDB-compatible servers lack some commands, and the checks must work without them.
         """
         try:
-            return await self._ask(command)
+            return await self._run_command(command)
         except ClusterError as error:
             if not isinstance(error.__cause__, OperationFailure):
                 raise

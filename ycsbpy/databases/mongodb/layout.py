@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.sessions import Document
 
-    Ask = Callable[[str, Document], Awaitable[Document]]
+    RunCommand = Callable[[str, Document], Awaitable[Document]]
     """A function that runs a command in a given database on the primary. A rejected command gives an empty response."""
 
 __all__ = ["Layout", "read_layout"]
@@ -60,15 +60,17 @@ class Layout:
         return printable("; ".join(filter(None, parts)), 300)
 
 
-async def read_layout(ask: Ask, database: str, table: str) -> Layout:
+async def read_layout(run_command: RunCommand, database: str, table: str) -> Layout:
     """Read a collection's layout, as far as the user's privileges allow. A missing collection has the default
     layout."""
-    listed = await ask(database, {"listCollections": 1, "filter": {"name": table}})
+    listed = await run_command(database, {"listCollections": 1, "filter": {"name": table}})
     collections = documents_of(listed)
     if listed and not collections:
         return Layout()
-    placement = await _placement(ask, database, table) if is_router(await ask("admin", {"isMaster": 1})) else ""
-    indexes = documents_of(await ask(database, {"listIndexes": table}))
+    placement = (
+        await _placement(run_command, database, table) if is_router(await run_command("admin", {"isMaster": 1})) else ""
+    )
+    indexes = documents_of(await run_command(database, {"listIndexes": table}))
     of_id = [{"_id": 1}, {"_id": "hashed"}] if placement.startswith("sharded") else [{"_id": 1}]
     return Layout(
         options=collections[0].get("options", {}) if collections else {},
@@ -77,10 +79,12 @@ async def read_layout(ask: Ask, database: str, table: str) -> Layout:
     )
 
 
-async def _placement(ask: Ask, database: str, table: str) -> str:
+async def _placement(run_command: RunCommand, database: str, table: str) -> str:
     """Describe how a collection is sharded. The role ``readWrite`` can see whether it is, but not the shard key."""
-    statistics = await ask(database, {"collStats": table})
-    entries = documents_of(await ask("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}}))
+    statistics = await run_command(database, {"collStats": table})
+    entries = documents_of(
+        await run_command("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}})
+    )
     entry = entries[0] if entries else {}
     if entry.get("unsplittable"):
         return "not sharded, but placed on one shard, which gets all operations"

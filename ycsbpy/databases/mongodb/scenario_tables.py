@@ -80,18 +80,20 @@ class MongoTables(OwnTables):
         present = await self.identities(names)
         for name in names:
             if name not in present:
-                await self._catalog.ask(partial(self._database.command, {"create": name}))
+                await self._catalog.run_in_session(partial(self._database.command, {"create": name}))
         return await self.identities(names)
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
-        entries = await self._catalog.ask(self._database[METADATA_COLLECTION].find({"_id.name": name}).to_list)
+        entries = await self._catalog.run_in_session(
+            self._database[METADATA_COLLECTION].find({"_id.name": name}).to_list
+        )
         return {
             str(entry["_id"]["table"]): str(entry.get("text")) for entry in entries if entry["_id"]["table"] != table
         }
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         for name in names:
-            if await self._catalog.ask(partial(self._collection(name).find_one, {}, ["_id"])) is not None:
+            if await self._catalog.run_in_session(partial(self._collection(name).find_one, {}, ["_id"])) is not None:
                 return False
         return True
 
@@ -99,7 +101,7 @@ class MongoTables(OwnTables):
         self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
     ) -> None:
         for name in names:
-            await self._catalog.ask(self._collection(name).drop, UNMEASURED_S)
+            await self._catalog.run_in_session(self._collection(name).drop, UNMEASURED_S)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         database = f"db.getSiblingDB({json.dumps(self._database.name)})"
@@ -115,10 +117,10 @@ class MongoTables(OwnTables):
             cursor = await self._database.list_collections(filter=condition)
             return [dict(found) async for found in cursor]
 
-        return {found["name"]: found for found in await self._catalog.ask(list_all)}
+        return {found["name"]: found for found in await self._catalog.run_in_session(list_all)}
 
     async def is_spread(self) -> bool:
-        return is_router(await self._catalog.ask(partial(self._database.command, {"hello": 1})))
+        return is_router(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
 
     async def repeatable_calls(self) -> Callable[[Any], bool]:
         listing = {
@@ -127,7 +129,7 @@ class MongoTables(OwnTables):
             "nameOnly": True,
             "authorizedCollections": True,
         }
-        time_series = documents_of(await self._catalog.ask(partial(self._database.command, listing)))
+        time_series = documents_of(await self._catalog.run_in_session(partial(self._database.command, listing)))
         return partial(can_repeat, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:

@@ -81,7 +81,7 @@ PROPERTIES = (
     timeout_property("mongodb"),
 )
 
-_ASKS_FOR_TLS = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
+_TLS_URL_PATTERN = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
 _WAS_CLOSED = re.compile("connection (is )?(already )?(closed|reset|lost)|broken pipe", re.IGNORECASE)
 """Matches PyMongo's errors for a connection that the server has closed. Their wording depends on the timing."""
 _SELECTION_S = 5.0
@@ -282,7 +282,7 @@ def _options(config: Config) -> dict[str, Any]:
     if config.text(_CA):
         tls_context(config, ca=_CA)  # checks the file
         options["tlsCAFile"] = str(Path(config.text(_CA)).expanduser())
-    if config.boolean(_SKIP_VERIFY) and (config.text(_CA) or _ASKS_FOR_TLS.search(url)):
+    if config.boolean(_SKIP_VERIFY) and (config.text(_CA) or _TLS_URL_PATTERN.search(url)):
         options["tlsInsecure"] = True
     return options
 

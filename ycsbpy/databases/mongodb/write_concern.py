@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.sessions import Document
 
-    Ask = Callable[[Document], Awaitable[Document]]
+    RunAdminCommand = Callable[[Document], Awaitable[Document]]
     """A function that runs a command in ``admin`` on the primary. A rejected command gives an empty response."""
 
 __all__ = ["is_router", "write_setup"]
@@ -35,7 +35,7 @@ def is_router(hello: Document) -> bool:
     return hello.get("msg") == "isdbgrid"
 
 
-async def write_setup(ask: Ask, hello: Document, concern: Document, database: str) -> Setup:
+async def write_setup(run_command: RunAdminCommand, hello: Document, concern: Document, database: str) -> Setup:
     """Determine the syncs and replicas that a write with this write concern waits for, as far as the server reports."""
     if "setName" not in hello and not is_router(hello):
         return Setup(
@@ -44,13 +44,13 @@ async def write_setup(ask: Ask, hello: Document, concern: Document, database: st
     if database in _OWN_DATABASES or any(domain in str(hello.get("me", "")) for domain in _OWN_STORAGE):
         return Setup()
     if "w" not in concern:
-        concern = {**await _default_concern(ask), **concern}
+        concern = {**await _default_concern(run_command), **concern}
     if "w" not in concern:
         return Setup(concern.get("j") or None, write_settings=_settings(concern))
-    config = {} if is_router(hello) else (await ask({"replSetGetConfig": 1})).get("config", {})
+    config = {} if is_router(hello) else (await run_command({"replSetGetConfig": 1})).get("config", {})
     members = config.get("members", ())
     with_data = [member for member in members if not member.get("arbiterOnly")]
-    setup = Setup(_syncs_as_asked(concern), replicas=len(with_data), write_settings=_settings(concern))
+    setup = Setup(_requests_sync(concern), replicas=len(with_data), write_settings=_settings(concern))
     if concern["w"] == "majority":
         return _with_majority(setup, concern, config)
     listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
@@ -59,7 +59,7 @@ async def write_setup(ask: Ask, hello: Document, concern: Document, database: st
     return setup
 
 
-def _syncs_as_asked(concern: Document) -> bool | None:
+def _requests_sync(concern: Document) -> bool | None:
     """Return whether the write concern requests a journal sync. ``fsync`` gives ``None``: it depends on the version."""
     if concern.get("j"):
         return True
@@ -72,7 +72,7 @@ def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
     Since 8.0, ``w=majority`` waits for the sync as part of replication, which a standalone server lacks.
     """
     if concern.get("w") != "majority":
-        return _syncs_as_asked(concern)
+        return _requests_sync(concern)
     version = hello.get("maxWireVersion", 0)
     if version >= _WIRE_VERSION_OF_8_0 or concern.get("j") is False:
         return False
@@ -95,9 +95,9 @@ def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
     return replace(setup, syncs=always_syncs or setup.syncs, copies=copies, write_settings=settings)
 
 
-async def _default_concern(ask: Ask) -> Document:
+async def _default_concern(run_command: RunAdminCommand) -> Document:
     """Fetch the server's default write concern. The result is empty if the server does not report one."""
-    response = await ask({"getDefaultRWConcern": 1})
+    response = await run_command({"getDefaultRWConcern": 1})
     implied = {"w": 1} if "defaultWriteConcernSource" in response else {}  # since 5.0, no other setting has a default
     return dict(response.get("defaultWriteConcern", implied))
 

@@ -572,12 +572,12 @@ class MysqlDriver(SqlDriver):
         return await self._catalog.work_on_whole(work)
 
     async def _identify(self) -> str:
-        dialect, ask = self.dialect, self._catalog.optional.ask
-        await ask("the session's state", dialect.correct_sessions)
+        dialect, try_query = self.dialect, self._catalog.optional.try_query
+        await try_query("the session's state", dialect.correct_sessions)
         server = await super()._identify()
-        await ask("the session's number", dialect.name_session)
-        self._session_variables = await self._calls.ask(self._spare, dialect.apply_variables)
-        await ask("the server's limits", dialect.read_limits)
+        await try_query("the session's number", dialect.name_session)
+        self._session_variables = await self._calls.run_admin(self._spare, dialect.apply_variables)
+        await try_query("the server's limits", dialect.read_limits)
         return server
 
     def describe(self) -> Mapping[str, str]:
@@ -589,7 +589,7 @@ class MysqlDriver(SqlDriver):
 
         async def strict_query(sql: str) -> Sequence[Sequence[Any]]:
             with reading_the_leader():
-                return await self._calls.ask(self._spare, query_texts, sql)
+                return await self._calls.run_admin(self._spare, query_texts, sql)
 
         if self.dialect.is_tidb:
             from ycsbpy.databases.tidb.counters import read_tidb

@@ -27,7 +27,7 @@ _WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT
 unchanged."""
 _UTF8MB4, _MAX_PACKET_BYTES = 45, 1 << 30
 _OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
-_IS_CACHED, _NOT_CACHED, _ASK_FOR_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
+_IS_CACHED, _NOT_CACHED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _SECURE_TRANSPORT_REQUIRED = 3159
 _TWO_BYTES_OF_LENGTH = b"\xfc"
 _NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
@@ -60,13 +60,13 @@ class _Packets:
         await self._wire.send(struct.pack("<I", self._sequence << 24 | len(packet)) + packet)
         self._sequence += 1
 
-    async def ask(self, packet: bytes) -> bytes:
+    async def exchange(self, packet: bytes) -> bytes:
         await self.send(packet)
         return await self.receive()
 
     async def command(self, sql: str) -> bytes:
         self._sequence = 0
-        return await self.ask(bytes([COMMAND.COM_QUERY]) + sql.encode())
+        return await self.exchange(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
     async def short_text(self, sql: str) -> str:
         """Run a query that returns a single string of less than 64 KiB, and return the string."""
@@ -95,7 +95,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
         plugin = _NATIVE
     proof = _SCRAMBLES[plugin](password, salt)
     user, database = login.user.encode(), login.database.encode()
-    reply = await packets.ask(b"%s%s\0%c%s%s\0%s\0" % (head, user, len(proof), proof, database, plugin))
+    reply = await packets.exchange(b"%s%s\0%c%s%s\0%s\0" % (head, user, len(proof), proof, database, plugin))
     if reply.startswith(_SWITCH):
         plugin, _, salt = reply[1:].partition(b"\0")
         if plugin not in _SCRAMBLES:
@@ -103,7 +103,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
                 f"the engine does not support the authentication plugin {plugin[:64].decode(errors='replace')!r}",
                 "use a user with caching_sha2_password or mysql_native_password",
             )
-        reply = await packets.ask(_SCRAMBLES[plugin](password, salt))
+        reply = await packets.exchange(_SCRAMBLES[plugin](password, salt))
     if plugin == _SHA2 and reply == _IS_CACHED:
         reply = await packets.receive()
     elif plugin == _SHA2 and reply == _NOT_CACHED:
@@ -145,9 +145,9 @@ async def _status_after(packets: _Packets, dialect: Dialect, sql: str) -> int:
 
 async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_secure: bool) -> bytes:
     if is_secure:
-        return await packets.ask(password + b"\0")
-    key = (await packets.ask(_ASK_FOR_KEY)).removeprefix(_MORE)
-    return await packets.ask(encrypted_password(password, salt, key))
+        return await packets.exchange(password + b"\0")
+    key = (await packets.exchange(_REQUEST_PUBLIC_KEY)).removeprefix(_MORE)
+    return await packets.exchange(encrypted_password(password, salt, key))
 
 
 def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:

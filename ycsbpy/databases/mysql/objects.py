@@ -235,7 +235,7 @@ class MysqlObjects(Objects):
         plain = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
         marked = f"{plain} (ycsbpy {secrets.token_hex(6)})".strip()
         sql = f"ALTER TABLE {table} COMMENT = '{marked}'"
-        await self._catalog.ask(lambda connection: connection.command(sql), NOT_ALLOWED)
+        await self._catalog.run_admin(lambda connection: connection.command(sql), NOT_ALLOWED)
 
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
         """Return the other objects that depend on ``objects``.

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mysql.objects import MysqlObjects
 from ycsbpy.databases.sql.schema.objects import name_parts
-from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, ask_as_client
+from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_client
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -51,6 +51,6 @@ class MysqlTables(SqlTables):
         return engines
 
     async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
-        [(database,)] = await ask_as_client(clients, "SELECT DATABASE()")
+        [(database,)] = await query_as_client(clients, "SELECT DATABASE()")
         has_left = (database or "") != (await self._objects.session_state()).database
         return [name for name in names if has_left and len(name_parts(name)) == 1]

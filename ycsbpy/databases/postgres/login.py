@@ -99,7 +99,7 @@ class Handshake:
                     "it has closed the connection; pg.sslnegotiation=direct needs PostgreSQL 17"
                 ) from None
         elif tls is not None:
-            await self._ask_for_tls()
+            await self._request_tls()
             await self._channel.start_tls(tls, server.host)
 
     async def begin(self) -> Request:
@@ -115,7 +115,7 @@ class Handshake:
         self._check(request)
         return request
 
-    async def _ask_for_tls(self) -> None:
+    async def _request_tls(self) -> None:
         await self._channel.send(struct.pack(">II", 8, _WANTS_TLS))
         response = await self._channel.receive(1)
         if response == b"N":
@@ -197,12 +197,12 @@ class Handshake:
             is_standby = reported[b"in_hot_standby"]
             only_reads = is_standby or reported[b"default_transaction_read_only"]
         else:
-            is_standby, only_reads = await self._ask_for_role()
+            is_standby, only_reads = await self._query_role()
         fits = {"primary": not is_standby, "standby": is_standby, "read-write": not only_reads, "read-only": only_reads}
         if not fits[role]:
             raise WrongRoleError(role)
 
-    async def _ask_for_role(self) -> tuple[bool, bool]:
+    async def _query_role(self) -> tuple[bool, bool]:
         """Query whether the server is a standby, and whether it is read-only. Before version 14, the login does not
         report this."""
         await self._send(b"Q", _ROLE.encode() + b"\0")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.postgres.objects import NAMES, PostgresObjects
-from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, ask_as_client
+from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_client
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -53,6 +53,6 @@ class PostgresTables(SqlTables):
 
     async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
         sql = f"SELECT name, to_regclass(name)::oid::text FROM {NAMES}"
-        theirs = {row[0]: row[1] for row in await ask_as_client(clients, sql, self._listed(names))}
+        theirs = {row[0]: row[1] for row in await query_as_client(clients, sql, self._listed(names))}
         ours = await self.identities(names)
         return [name for name in names if theirs[self._objects.quoted_name(name)] not in (None, ours.get(name))]

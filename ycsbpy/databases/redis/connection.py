@@ -44,7 +44,7 @@ class Connection(asyncio.Protocol):
         self._unsent: list[bytes] = []
         self._waiting: deque[asyncio.Future[Any]] = deque()
 
-    def ask(self, command: bytes) -> asyncio.Future[Any]:
+    def request(self, command: bytes) -> asyncio.Future[Any]:
         if not self.is_open:
             raise ConnectionError("the server has closed the connection")
         if not self._unsent:
@@ -54,12 +54,12 @@ class Connection(asyncio.Protocol):
         self._waiting.append(reply)
         return reply
 
-    def ask_all(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
-        return asyncio.gather(*map(self.ask, commands))
+    def request_all(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
+        return asyncio.gather(*map(self.request, commands))
 
     async def demand(self, *words: bytes | str | int) -> Any:
         """Send one command and return the reply. An error reply is raised."""
-        reply = await self.ask(packed(words))
+        reply = await self.request(packed(words))
         if isinstance(reply, hiredis.ReplyError):
             raise reply
         return reply
@@ -123,7 +123,7 @@ class RedisConnector(Connector[Connection]):
         connection = await self.dial()
         try:
             for command in self.login():
-                check_login(command, await connection.ask(command))
+                check_login(command, await connection.request(command))
         except BaseException:
             connection.abort()
             raise

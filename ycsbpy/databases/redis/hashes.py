@@ -70,10 +70,10 @@ class Hashes(Layout):
         if not all(values for _, values in writes):
             return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS for key, values in writes]
         last, last_values = {key: place for place, (key, _) in enumerate(writes)}, dict(writes)
-        asked = [key for key, values in last_values.items() if self._expects_old or not self._is_whole(values)]
-        commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in asked)]
+        listed_keys = [key for key, values in last_values.items() if self._expects_old or not self._is_whole(values)]
+        commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in listed_keys)]
         replies = await self._router.send_all(WRITES, commands)
-        stored_names = dict(zip(asked, replies[len(writes) :], strict=True))
+        stored_names = dict(zip(listed_keys, replies[len(writes) :], strict=True))
         results = [count if type(count) is Result else DONE for count in map(count_or_failure, replies[: len(writes)])]
         for key, place in last.items():
             if results[place] is not DONE:

@@ -38,7 +38,7 @@ async def info_without_login(connector: RedisConnector) -> dict[str, str]:
         async with asyncio.timeout(connector.seconds):
             connection = await connector.dial()
             try:
-                replies = await connection.ask_all([*connector.login(), packed(("INFO",))])
+                replies = await connection.request_all([*connector.login(), packed(("INFO",))])
             finally:
                 connection.abort()
     except OSError:

@@ -148,11 +148,11 @@ class Router:
 
     async def demand(self, server: Server, *words: bytes | str | int) -> Any:
         """Send a keyless command to one server and return the reply. Raises ``ClusterError``."""
-        return await self._calls.ask(server, Connection.demand, *words)
+        return await self._calls.run_admin(server, Connection.demand, *words)
 
     async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
         server = self.owner(key)
-        reply = await self._calls.run(server, if_lost, Connection.ask, command)
+        reply = await self._calls.run(server, if_lost, Connection.request, command)
         if type(reply) in _FAILURES:
             return await self._follow_redirects(if_lost, (key, command), server, reply)
         return reply
@@ -168,7 +168,7 @@ class Router:
 
         async def send_to(server: Server) -> None:
             pipeline = [commands[place][1] for place in places[server]]
-            response = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             for number, place in enumerate(places[server]):
                 replies[place] = response if isinstance(response, Result) else response[number]
                 if type(replies[place]) in _FAILURES:
@@ -224,7 +224,7 @@ class Router:
                 break
             server = redirect.server
             pipeline = [_ASKING, data] if redirect.needs_asking else [data]
-            response = await self._calls.run(server, if_lost, Connection.ask_all, pipeline)
+            response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             reply = response if isinstance(response, Result) else response[-1]
         if isinstance(reply, ReplyError) and (failure := refusal(reply)):
             if self.renewals.is_sign(failure):

@@ -181,7 +181,7 @@ class RedisSession(Session):
         if channel is None:
             return await self._rare_call(words)
         began_ns = monotonic_ns()
-        exchange = channel.ask(data, 1)
+        exchange = channel.send_commands(data, 1)
         self._writes += command.writes
         try:
             [reply] = await exchange
@@ -279,7 +279,7 @@ class RedisSession(Session):
             channels.append(self._lane[part.server].take_idle() or await self._connect(part))  # noqa: PERF401  awaits
         exchanges = []
         for part, channel in zip(parts, channels, strict=True):
-            exchanges.append(channel.ask(part.data, len(part.commands)))
+            exchanges.append(channel.send_commands(part.data, len(part.commands)))
             for command in part.commands:
                 self._writes += command.writes
         return await self._collect(parts, exchanges, began_ns)
@@ -351,7 +351,7 @@ class RedisSession(Session):
         first = [_ASKING] if needs_asking else []
         try:
             channel = await self._connect(part)
-            response = await channel.ask(b"".join([*first, part.data]), len(first) + len(part.commands))
+            response = await channel.send_commands(b"".join([*first, part.data]), len(first) + len(part.commands))
         except StatementError as lost:
             return self._handle_lost_connection(part, lost)
         return list(response[len(first) :])

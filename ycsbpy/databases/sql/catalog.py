@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
 from ycsbpy.databases.sql.layout import Design, KeyIndex, Layout, TableName
-from ycsbpy.databases.sql.optional import OptionalQuestions
+from ycsbpy.databases.sql.optional import OptionalQueries
 from ycsbpy.databases.sql.settings import KEY, KEY_LENGTH, NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.drivers.own_reads import reading_the_leader
@@ -60,7 +60,7 @@ class SqlCatalog(Catalog):
         self._names: dict[str, TableName] = {}
         self._why_replaced: dict[str, str] = {}
         """The reason why ``plan_reload`` decided to recreate each table; empty if the table is only truncated."""
-        self.optional = OptionalQuestions(dialect, calls, spare)
+        self.optional = OptionalQueries(dialect, calls, spare)
 
     async def notes(self, table: str) -> dict[str, str]:
         metadata_table, about = await self.metadata_location(table)
@@ -69,7 +69,7 @@ class SqlCatalog(Catalog):
         async def read(connection: SqlConnection) -> dict[str, str]:
             return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
 
-        found = await self.ask(read, NO_TABLE, NOT_ALLOWED)
+        found = await self.run_admin(read, NO_TABLE, NOT_ALLOWED)
         return {} if isinstance(found, Result) else found
 
     async def write_note(self, table: str, name: str, text: str) -> None:
@@ -81,28 +81,30 @@ class SqlCatalog(Catalog):
         def write(connection: SqlConnection) -> Awaitable[int]:
             return connection.change(sql, [about, name, text])
 
-        if isinstance(await self.ask(write, NO_TABLE), Result):
+        if isinstance(await self.run_admin(write, NO_TABLE), Result):
             columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.metadata_column_type}"
             await self.create_once(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
-            await self.ask(write)
+            await self.run_admin(write)
 
     async def create_once(self, definition: str) -> None:
         """Create a table unless it exists. The definition begins with the table's name."""
         create = f"CREATE TABLE IF NOT EXISTS {definition}"
-        await self.ask(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
+        await self.run_admin(lambda connection: connection.command(create), *_CREATED_MEANWHILE)
 
     async def delete_note(self, table: str, name: str) -> None:
         """Delete a metadata entry. Without the DELETE privilege, set it to an empty string, which counts as deleted."""
         metadata_table, about = await self.metadata_location(table)
         where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
         delete, empty = f"DELETE FROM {metadata_table} {where}", f"UPDATE {metadata_table} SET note = '' {where}"
-        deleted = await self.ask(lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED)
+        deleted = await self.run_admin(
+            lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED
+        )
         if isinstance(deleted, Result) and deleted.error == NOT_ALLOWED:
-            await self.ask(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
+            await self.run_admin(lambda connection: connection.change(empty, [about, name]), NO_TABLE)
 
     async def is_empty(self, table: str) -> bool:
         sql = f"SELECT 1 FROM {self._dialect.qualified(await self._name(table))} LIMIT 1"
-        rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE)
+        rows = await self.run_admin(lambda connection: connection.rows(sql, []), NO_TABLE)
         return isinstance(rows, Result) or not rows
 
     async def create(self, table: str) -> None:
@@ -111,7 +113,7 @@ class SqlCatalog(Catalog):
         if not layout.exists:
             fields = self._statements.fields
             create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._length)
-            await self.ask(create, *_CREATED_MEANWHILE)
+            await self.run_admin(create, *_CREATED_MEANWHILE)
             await self.look_at(table)
         self.check_columns(table, writes=True)
         await self.choose_insert(table)
@@ -215,14 +217,14 @@ class SqlCatalog(Catalog):
         """Return whether the user may create the table. Raises ``NotSupportedError`` if only narrower tables are
         allowed."""
         width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._length)
-        await self.optional.ask("the width of a row", width)
-        asking = partial(self._dialect.may_create, table=await self._name(table))
-        return await self.optional.ask("the privilege to create a table", asking) is not False
+        await self.optional.try_query("the width of a row", width)
+        query = partial(self._dialect.may_create, table=await self._name(table))
+        return await self.optional.try_query("the privilege to create a table", query) is not False
 
     async def refusal_of(self, sql: str, parameters: int) -> Result | None:
         """Run EXPLAIN on a statement with the given number of parameters, and return the server's error, if any."""
         explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
-        return await self.optional.ask("the user's privileges", explain)
+        return await self.optional.try_query("the user's privileges", explain)
 
     def _misfit(self, layout: Layout, *, writes: bool) -> str:
         if not layout.columns:
@@ -264,17 +266,17 @@ class SqlCatalog(Catalog):
         if (await self._layout(whole)).columns:
             return whole
         sql, schema = self._dialect.find_schema, self._dialect.folded(in_schema.schema)
-        return in_schema if await self.ask(lambda connection: connection.rows(sql, [schema])) else whole
+        return in_schema if await self.run_admin(lambda connection: connection.rows(sql, [schema])) else whole
 
     async def _layout(self, name: TableName) -> Layout:
-        dialect, ask = self._dialect, self.optional.ask
-        columns = await ask("the table's columns", partial(dialect.columns, table=name))
+        dialect, try_query = self._dialect, self.optional.try_query
+        columns = await try_query("the table's columns", partial(dialect.columns, table=name))
         if isinstance(columns, Result):
             return Layout(name, exists=columns.error == NOT_ALLOWED or await self._exists(name, columns))
-        key = await ask("the table's key", partial(dialect.key_index, table=name))
+        key = await try_query("the table's key", partial(dialect.key_index, table=name))
         if isinstance(key, Result):
             key = KeyIndex()
-        design = await ask("the table's layout", partial(dialect.design, table=name))
+        design = await try_query("the table's layout", partial(dialect.design, table=name))
         if isinstance(design, Result):
             design = _UNKNOWN_DESIGN
         return Layout(name, exists=True, columns=columns, key=key, replaces=key.is_unique, design=design)
@@ -284,7 +286,7 @@ class SqlCatalog(Catalog):
         if failure.error == NO_TABLE:
             return False
         sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"
-        rows = await self.ask(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
+        rows = await self.run_admin(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
         return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
 
     async def metadata_location(self, table: str) -> tuple[str, str]:
@@ -301,9 +303,9 @@ class SqlCatalog(Catalog):
 
     async def work_on_whole(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
         """Run ``work`` on a client connection, with a timeout long enough for whole-table statements."""
-        return await self._calls.ask(self._clients, work, seconds=UNMEASURED_S)
+        return await self._calls.run_admin(self._clients, work, seconds=UNMEASURED_S)
 
-    async def ask(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
+    async def run_admin(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
         """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected`` are returned instead of
         raised."""
 
@@ -317,7 +319,7 @@ class SqlCatalog(Catalog):
                 return refusal
 
         with reading_the_leader():
-            return await self._calls.ask(self._spare, attempt)
+            return await self._calls.run_admin(self._spare, attempt)
 
 
 def _check_has_records(layout: Layout, selection: Selection) -> None:

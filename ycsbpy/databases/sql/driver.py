@@ -109,7 +109,7 @@ class SqlDriver(Driver):
 
     async def _identify(self) -> str:
         with reading_the_leader():
-            return await self._calls.ask(self._spare, self.dialect.identify)
+            return await self._calls.run_admin(self._spare, self.dialect.identify)
 
     async def expect_clients(self, count: int) -> None:
         """Open the clients' connections. The first call opens them all afresh, so that a load balancer spreads them
@@ -202,7 +202,7 @@ class SqlDriver(Driver):
 
     async def ping(self) -> None:
         with reading_the_leader():
-            await self._calls.ask(self._spare, lambda connection: connection.command("SELECT 1"))
+            await self._calls.run_admin(self._spare, lambda connection: connection.command("SELECT 1"))
 
     async def reading_with_layout(self) -> Reading:
         reading = await self.reading()
@@ -237,7 +237,7 @@ class SqlDriver(Driver):
         respond."""
         try:
             with reading_the_leader():
-                return await self._calls.ask(pool, query)
+                return await self._calls.run_admin(pool, query)
         except ClusterError as error:
             if isinstance(error.__cause__, Exception) and self.dialect.refusal(error.__cause__):
                 return ()

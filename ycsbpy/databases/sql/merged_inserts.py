@@ -125,7 +125,7 @@ class BlockTransaction(SqlTransaction):
             find = find_in_mysql if self.sessions.dialect.syntax.is_mysql else find_in_postgres
             targets[table] = await find(self._query, table)
         if shapes is not None and any(value is None or isinstance(value, datetime) for value in values):
-            lookup = shapes.ask_about_columns()  # the literal of a time with a zone depends on its column
+            lookup = shapes.fetch_column_types()  # the literal of a time with a zone depends on its column
             with suppress(StopIteration):
                 lookup.send(await self._query(next(lookup).text.decode()))
         insert.learn(targets[table])

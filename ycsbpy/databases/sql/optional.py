@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-__all__ = ["OptionalQuestions"]
+__all__ = ["OptionalQueries"]
 
 T = TypeVar("T")
 
 _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
 
 
-class OptionalQuestions:
+class OptionalQueries:
     """Runs best-effort queries, and remembers which ones got no response."""
 
     def __init__(self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection]) -> None:
@@ -36,7 +36,7 @@ class OptionalQuestions:
         self.failed_topics: dict[str, str] = {}
         """The error message for each query topic that got no response. These queries are not sent again."""
 
-    async def ask(self, topic: str, question: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
+    async def try_query(self, topic: str, query: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
         """Run a best-effort query, and return its value or a failure ``Result``. Raises ``ClusterError`` only if the
         server is unreachable, or even ``SELECT 1`` fails."""
         if topic in self.failed_topics:
@@ -47,7 +47,7 @@ class OptionalQuestions:
             nonlocal was_sent
             was_sent = True
             try:
-                return await question(connection)
+                return await query(connection)
             except Exception as error:
                 if (refusal := self._dialect.refusal(error)) is None:
                     raise
@@ -59,7 +59,7 @@ class OptionalQuestions:
 
         try:
             with reading_the_leader():
-                return await self._calls.ask(self._pool, attempt)
+                return await self._calls.run_admin(self._pool, attempt)
         except ClusterError as error:
             if not was_sent or not await self._is_alive():
                 raise
@@ -68,7 +68,7 @@ class OptionalQuestions:
 
     async def _is_alive(self) -> bool:
         try:
-            await self._calls.ask(self._pool, lambda connection: connection.rows("SELECT 1", []))
+            await self._calls.run_admin(self._pool, lambda connection: connection.rows("SELECT 1", []))
         except ClusterError:
             return False
         return True

@@ -40,7 +40,7 @@ class SampleConnection:
             else:
                 pool.give_back(idle)
         with reading_the_leader():
-            rows: Sequence[Sequence[Any]] = await self._calls.ask(
+            rows: Sequence[Sequence[Any]] = await self._calls.run_admin(
                 pool, lambda connection: connection.rows(sql, ()), seconds=_NO_LIMIT_S
             )
         return rows

@@ -121,21 +121,21 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
     The stores report them only to a user with the ``PROCESS`` privilege. Without it, the samples are empty.
     """
     ours: set[int] = set()
-    next_question_s = pause_s = 0.0
+    next_query_s = pause_s = 0.0
 
     async def look() -> Look:
-        nonlocal next_question_s, pause_s
-        if monotonic() < next_question_s:
+        nonlocal next_query_s, pause_s
+        if monotonic() < next_query_s:
             return Look(())
         try:
             holders = dict(map(tuple, await connection.rows(_LOCK_WAITS)))
         except ClusterError as error:
             if "PROCESS" not in str(error):
                 raise
-            next_question_s = math.inf
+            next_query_s = math.inf
             return Look(())
         pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _MAX_SAMPLE_INTERVAL_S)
-        next_question_s = monotonic() + pause_s
+        next_query_s = monotonic() + pause_s
         if not holders:
             return Look(())
         involved = {*holders, *holders.values()}

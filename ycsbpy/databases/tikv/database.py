@@ -159,7 +159,7 @@ class TikvDatabase(Database):
         self.check_writes(say)
         await check_room_to_write(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
 
-    def drop_question(self, *, all_keys: bool) -> str:
+    def drop_prompt(self, *, all_keys: bool) -> str:
         table, place = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
         if all_keys:
             return f'Delete all keys that begin with "{table}:" from {place}?'

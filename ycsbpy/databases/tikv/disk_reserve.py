@@ -53,9 +53,9 @@ def reserve_of(disk: Disk, setting: str = "") -> Reserve:
 def reserves_of(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, Reserve]:
     """Fetch each store's disk reserve from its status port."""
 
-    def ask(disk: Disk) -> Reserve:
+    def fetch(disk: Disk) -> Reserve:
         settings = settings_of_store(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
         return reserve_of(disk, settings.get("storage.reserve-space", ""))
 
     with ThreadPoolExecutor(_AT_ONCE) as pool:
-        return dict(zip((disk.store for disk in disks), pool.map(ask, disks), strict=True))
+        return dict(zip((disk.store for disk in disks), pool.map(fetch, disks), strict=True))

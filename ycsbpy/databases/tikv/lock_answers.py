@@ -32,7 +32,7 @@ class LockRequestDispatcher:
         self._engine = engine
         self._resolver = resolver
         self._seconds = seconds
-        self._thread = threading.Thread(target=self._ask_all, name="ycsbpy-locks", daemon=True)
+        self._thread = threading.Thread(target=self._dispatch_loop, name="ycsbpy-locks", daemon=True)
 
     def start(self) -> None:
         """Start the thread. The engine must already be running."""
@@ -44,13 +44,13 @@ class LockRequestDispatcher:
         if self._thread.is_alive():
             self._thread.join()
 
-    def _ask_all(self) -> None:
+    def _dispatch_loop(self) -> None:
         while self._engine.running:
-            question = self._engine.lock_question(_WAIT_NS)
-            if question is not None:
-                self._ask(*question)
+            request = self._engine.take_lock_query(_WAIT_NS)
+            if request is not None:
+                self._dispatch(*request)
 
-    def _ask(
+    def _dispatch(
         self,
         ticket: Ticket,
         start_ts: int,

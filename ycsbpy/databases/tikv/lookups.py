@@ -1,6 +1,6 @@
 """Queries PD on behalf of the native engine for Regions, their leaders, store addresses and PD's own leader.
 
-The engine lists the lookups that it needs (``Engine.questions``), and parses PD's Region responses itself.
+The engine lists the lookups that it needs (``Engine.pd_queries``), and parses PD's Region responses itself.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Lookups"]
 
-_ASK_NS = 200_000_000
+_POLL_TIMEOUT_NS = 200_000_000
 
 
 class Lookups:
@@ -50,7 +50,7 @@ class Lookups:
 
     def _serve_lookups(self) -> None:
         while self._engine.running:
-            ranges, stores, is_pd_wanted = self._engine.questions(_ASK_NS)
+            ranges, stores, is_pd_wanted = self._engine.pd_queries(_POLL_TIMEOUT_NS)
             if ranges or stores or is_pd_wanted:
                 self._engine.on_response(self._learn(ranges, stores, is_pd_wanted=is_pd_wanted))
 

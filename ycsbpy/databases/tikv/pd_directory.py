@@ -89,7 +89,7 @@ class Disk(NamedTuple):
 
 class _CachedAddress(NamedTuple):
     address: str
-    asked_s: float
+    fetched_at_s: float
 
 
 class PdDirectory:
@@ -253,7 +253,7 @@ class PdDirectory:
         now = time.monotonic()
         with self._lock:
             known = self._stores.get(store_id)
-        if known is not None and now - known.asked_s < _STORE_TTL_S:
+        if known is not None and now - known.fetched_at_s < _STORE_TTL_S:
             return known.address
         try:
             response = self._store(store_id)
@@ -263,7 +263,7 @@ class PdDirectory:
             gone = response.store.state == _TOMBSTONE or response.store.node_state == _REMOVED
             address = "" if gone else response.store.address
         with self._lock:
-            self._stores[store_id] = _CachedAddress(address, asked_s=now)
+            self._stores[store_id] = _CachedAddress(address, fetched_at_s=now)
         return address
 
     def _store(self, store_id: int) -> pdpb.GetStoreResponse:

@@ -82,7 +82,7 @@ def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, bou
 
     ``SplitRegions`` would wait a minute for the missing replicas, and then give up.
     """
-    deadline, asked = time.monotonic() + _OPERATORS_S, set[int]()
+    deadline, requested = time.monotonic() + _OPERATORS_S, set[int]()
     while True:
         missing = defaultdict(list)
         for key, region in _locate(directory, boundaries):
@@ -90,10 +90,10 @@ def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, bou
                 missing[0 if region is None else region.id].append(codec.to_pd(key).hex())
         if not missing or time.monotonic() > deadline:
             return len(boundaries) - sum(map(len, missing.values()))
-        for region_id in missing.keys() - asked - {0}:
+        for region_id in missing.keys() - requested - {0}:
             with suppress(ClusterError):  # the Region has another operator
                 pd.start_operator("split-region", region_id, policy="usekey", keys=missing[region_id])
-                asked.add(region_id)
+                requested.add(region_id)
         time.sleep(_PAUSE_S)
 
 

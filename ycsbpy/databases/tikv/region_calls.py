@@ -328,16 +328,16 @@ class RegionCalls:
         """Poll PD while attempts are overdue, and abandon those whose Region has a new leader."""
         loop = asyncio.get_running_loop()
         while self._late:
-            asked = set()
+            queried = set()
             for attempt in tuple(self._late):
                 region = self._cached_region(attempt.key)
-                if region is None or (region.leader.store == attempt.store_id and region.id not in asked):
+                if region is None or (region.leader.store == attempt.store_id and region.id not in queried):
                     with suppress(ClusterError):
-                        await self._ask(attempt.key)
+                        await self._fetch_region(attempt.key)
                     region = self._cached_region(attempt.key)
                 if region is None:
                     continue
-                asked.add(region.id)
+                queried.add(region.id)
                 if region.leader.store != attempt.store_id and loop.time() >= attempt.waits_until:
                     attempt.is_given_up = True
                     attempt.rpc.cancel()
@@ -388,7 +388,7 @@ class RegionCalls:
             if not task.cancelled():
                 task.exception()  # prevents asyncio's warning if no call is waiting any more
 
-        self._lookup = asyncio.create_task(self._ask(key))
+        self._lookup = asyncio.create_task(self._fetch_region(key))
         self._lookup.add_done_callback(ended)
         return self._lookup
 
@@ -400,7 +400,7 @@ class RegionCalls:
                 return known
         return None
 
-    async def _ask(self, key: bytes) -> RegionRoute | None:
+    async def _fetch_region(self, key: bytes) -> RegionRoute | None:
         region = await asyncio.to_thread(self._directory.region, key)
         if region is not None:
             self._forget(key)

@@ -80,8 +80,8 @@ async def transaction_signs(
         if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
             return Signs(f"a Region begins at the encoded key {_key_for_message(bound)}")
         regions.sort(key=_order)
-        asked = [region for place, region in enumerate(regions) if place < _SCANS or _may_hold_txn_data(region)]
-        signs = await _scan_all(calls, asked, began + _SEARCH_S, began + seconds)
+        to_scan = [region for place, region in enumerate(regions) if place < _SCANS or _may_hold_txn_data(region)]
+        signs = await _scan_all(calls, to_scan, began + _SEARCH_S, began + seconds)
         with suppress(UnimplementedError):
             if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
                 return Signs(f"its GC safe point is {safe_point}")

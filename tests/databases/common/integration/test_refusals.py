@@ -14,7 +14,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.existing_table import ask
+from ycsbpy.jobs.existing_table import query_table
 from ycsbpy.tables import users
 
 on_all = on(TIKV, *FIVE_DATABASES)
@@ -100,7 +100,7 @@ def contents(place):
         return table.metadata, [await driver.read(table.name, b"user%d" % number, None) for number in range(6)]
 
     config = make_config({**place.properties, "fieldcount": 1}, extra=driver_properties(place.database))
-    return ask(place.database, config, None, read, None)
+    return query_table(place.database, config, None, read, None)
 
 
 def counted(monkeypatch, classes, methods):
@@ -170,7 +170,7 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
     killed = json.dumps({**users.FORMAT.marker, **asdict(users.User("drop", is_admitted=True))})
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))
-    ask(loaded.database, config, None, lambda _, table: table.write("user-killed", killed), None)
+    query_table(loaded.database, config, None, lambda _, table: table.write("user-killed", killed), None)
     monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.1)
 
     async def refuse(*_):

@@ -75,7 +75,7 @@ class BatchLog(NamedTuple):
             await self.catalog.command_on_whole(f"DELETE FROM {self.metadata_table} WHERE about = '{self.key}'")
 
     async def _read_page(self, after: str = "") -> list[range]:
-        page = await self.catalog.ask(partial(self._query_page, after=after), NO_TABLE)
+        page = await self.catalog.run_admin(partial(self._query_page, after=after), NO_TABLE)
         return [] if isinstance(page, Result) else page
 
     async def _query_page(self, connection: SqlConnection, after: str) -> list[range]:

@@ -161,12 +161,12 @@ class Objects(ABC):
 
     async def rows(self, sql: str, *values: object) -> list[list[str]]:
         """Run a query, and return its rows as strings. A missing table gives no rows."""
-        rows = await self._catalog.ask(lambda connection: connection.rows(sql, values), NO_TABLE)
+        rows = await self._catalog.run_admin(lambda connection: connection.rows(sql, values), NO_TABLE)
         return [] if isinstance(rows, Result) else _as_texts(rows)
 
     async def optional_rows(self, topic: str, sql: str, *values: object) -> list[list[str]] | None:
         """Run a query that some servers do not support. Return its rows as strings, or ``None`` if it fails."""
-        rows = await self._catalog.optional.ask(topic, lambda connection: connection.rows(sql, values))
+        rows = await self._catalog.optional.try_query(topic, lambda connection: connection.rows(sql, values))
         return None if isinstance(rows, Result) else _as_texts(rows)
 
     def quoted_name(self, name: str) -> str:

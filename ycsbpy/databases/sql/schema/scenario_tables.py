@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.own_tables import DatabaseObject, Definitions, Guard, LoadLog, Rights
     from ycsbpy.drivers.sessions import Sessions
 
-__all__ = ["SqlTables", "ask_as_client"]
+__all__ = ["SqlTables", "query_as_client"]
 
 _TABLES_IN_QUERY = 50
 _INSERT_IF_ABSENT = re.compile(
@@ -165,7 +165,7 @@ class SqlTables(OwnTables):
         await (await BatchLog.of(self._dialect, self._catalog, table)).clear()
 
 
-async def ask_as_client(clients: Sessions, sql: str, *values: object) -> Rows:
+async def query_as_client(clients: Sessions, sql: str, *values: object) -> Rows:
     """Run a query on a client connection, without counting it in the report."""
     session = cast("SqlSession", clients.counted_as(0).session())
     try:

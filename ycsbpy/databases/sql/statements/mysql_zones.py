@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.statements.parsing import COMPARISONS, MYSQL, split_pieces
-from ycsbpy.databases.sql.statements.postgres_types import Question
+from ycsbpy.databases.sql.statements.postgres_types import LookupRequest
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
@@ -32,7 +32,7 @@ class _Column(NamedTuple):
     type: str
 
 
-def find_marks_in_utc(text: str) -> Generator[Question, Sequence[tuple[Any, ...]], set[int]]:
+def find_marks_in_utc(text: str) -> Generator[LookupRequest, Sequence[tuple[Any, ...]], set[int]]:
     """Return the text offsets of the placeholders whose datetimes must stay in UTC.
 
     This generator yields a catalog query, and the connection sends back its rows.
@@ -40,7 +40,7 @@ def find_marks_in_utc(text: str) -> Generator[Question, Sequence[tuple[Any, ...]
     pieces = list(split_pieces(text, MYSQL))
     written = [piece[0].strip('`"') for piece in pieces]
     names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _NAME.fullmatch(word))
-    rows = yield Question(_COLUMNS.format(names=names).encode())
+    rows = yield LookupRequest(_COLUMNS.format(names=names).encode())
     columns = [_Column(*(field.decode() if isinstance(field, bytes) else field for field in row)) for row in rows]
     words = [word.lower() for word in written]
     inserted = dict(_inserted_columns(words, columns))

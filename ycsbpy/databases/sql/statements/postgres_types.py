@@ -6,7 +6,7 @@ column, and an ``int`` matches no procedure that takes a ``smallint``. If the se
 infers a better one. For this, the server describes the statement without running it, once per parameter and kind of
 value.
 
-This module does no I/O. Its generators yield a ``Question``, and the connection sends back the response.
+This module does no I/O. Its generators yield a ``LookupRequest``, and the connection sends back the response.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
 
     Outcome = TypeVar("Outcome")
-    Asking = Generator["Question", Sequence[tuple[int, ...]] | str, Outcome]
+    LookupGenerator = Generator["LookupRequest", Sequence[tuple[int, ...]] | str, Outcome]
     """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
-__all__ = ["MarkTypes", "Question"]
+__all__ = ["LookupRequest", "MarkTypes"]
 
 # PostgreSQL type OIDs
 _INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
@@ -71,7 +71,7 @@ _ERRORS_OF_TYPES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42
 _SAVEPOINT = b"ycsbpy_types"
 
 
-class Question(NamedTuple):
+class LookupRequest(NamedTuple):
     """A request that the connection sends for a type lookup. With ``types``, the statement is only described; otherwise
     it is executed."""
 
@@ -107,20 +107,20 @@ class MarkTypes:
         self.lookup: Future[None] | None = None
         """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
 
-    def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> Asking[None]:
+    def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> LookupGenerator[None]:
         """Choose the missing types for ``values``, which are pairs of parameter index and value kind.
 
         If the server accepts no types, nothing is chosen, and executing the statement raises the server's error.
         """
         if is_in_transaction:  # an error would abort the transaction
-            yield Question(b"SAVEPOINT " + _SAVEPOINT)
-        while (kinds := self._kinds_to_ask_for(values)) is not None:
+            yield LookupRequest(b"SAVEPOINT " + _SAVEPOINT)
+        while (kinds := self._next_kinds_to_resolve(values)) is not None:
             types = yield from _Choice(self, kinds, is_in_transaction).types()
             if types is None:
                 break
             self._store_types(kinds, types)
         if is_in_transaction:
-            yield Question(b"RELEASE SAVEPOINT " + _SAVEPOINT)
+            yield LookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT)
 
     @staticmethod
     def text_of_list(items: Sequence[object], chosen_type: int) -> str | None:
@@ -133,7 +133,7 @@ class MarkTypes:
                 return array_text(items, has_texts=True)
         return None
 
-    def _kinds_to_ask_for(self, values: Iterable[tuple[int, int]]) -> list[Kind] | None:
+    def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[Kind] | None:
         """Pick one value kind per parameter, preferring kinds without a type. Return ``None`` if no type is missing.
 
         A parameter has several values in an IN list or a multi-row insert.
@@ -166,7 +166,7 @@ class _Choice:
         self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction
         self._last_error = ""
 
-    def types(self) -> Asking[Sequence[int] | None]:
+    def types(self) -> LookupGenerator[Sequence[int] | None]:
         best = yield from self._first_accepted()
         if best is None:
             return None
@@ -183,7 +183,7 @@ class _Choice:
                 types[mark] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
         return types
 
-    def _first_accepted(self) -> Asking[_DescribeResult | None]:
+    def _first_accepted(self) -> LookupGenerator[_DescribeResult | None]:
         """Find parameter types that the server accepts, keeping as many preferred types as possible."""
         first_choices = [_FIRST_CHOICES.get(kind, _INFERRED) for kind in self._kinds]
         accepted = yield from self._describe(first_choices)
@@ -202,7 +202,7 @@ class _Choice:
                 yield tuple(map(own_types.get, kinds, others))
         yield (_INFERRED,) * len(kinds)
 
-    def _better_types(self, best: _DescribeResult) -> Asking[dict[int, int]]:
+    def _better_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
         """Return the parameters that should use the server's inferred type, because it represents the same value."""
         marks = [mark for mark in range(len(self._kinds)) if best.given[mark] != _INFERRED and self._may_improve(mark)]
         inferred = yield from self._changed(best, dict.fromkeys(marks, _INFERRED))
@@ -235,7 +235,7 @@ class _Choice:
 
     def _changed(
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
-    ) -> Asking[_DescribeResult]:
+    ) -> LookupGenerator[_DescribeResult]:
         """Apply as many parameter type changes as the server accepts, by bisection."""
         pairs = [(mark, new_type) for mark, new_type in changes.items() if new_type != start.given[mark]]
         if not pairs:
@@ -248,12 +248,12 @@ class _Choice:
                 start = yield from self._changed(start, dict(half), keeps_columns=keeps_columns)
         return start
 
-    def _describe(self, types: Sequence[int]) -> Asking[_DescribeResult | None]:
-        response = yield Question(self._statement.text, types)
+    def _describe(self, types: Sequence[int]) -> LookupGenerator[_DescribeResult | None]:
+        response = yield LookupRequest(self._statement.text, types)
         if not isinstance(response, str):
             [described] = response
             return _DescribeResult(types, described[: len(types)], described[len(types) :])
         self._last_error = response
         if self._is_in_transaction:
-            yield Question(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT)
+            yield LookupRequest(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT)
         return None

@@ -65,13 +65,13 @@ class Shapes:
         self._in_conditions = [mark.value for mark in compared if any(mark.start in each for each in conditions)]
         self._known: dict[tuple[Shape, ...], _Shaped] = {}
         self._marks_in_utc: set[int] | None = None
-        self.must_ask = False
-        """Whether the connection must run ``ask_about_columns`` and call ``fit`` again before sending."""
+        self.needs_column_types = False
+        """Whether the connection must run ``fetch_column_types`` and call ``fit`` again before sending."""
 
-    def ask_about_columns(self) -> Generator[Any, Any, None]:
+    def fetch_column_types(self) -> Generator[Any, Any, None]:
         self._marks_in_utc = yield from find_marks_in_utc(self._text)
         self._known.clear()
-        self.must_ask = False
+        self.needs_column_types = False
 
     def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
         """Return the rewritten statement and parameters for these values, or ``None`` if no rewrite is needed. Raises
@@ -140,7 +140,7 @@ class Shapes:
             shape = shapes[mark.value]
             use, forms = _use_at(mark, shape)
             if self._marks_in_utc is None:
-                self.must_ask |= _MOMENT in forms
+                self.needs_column_types |= _MOMENT in forms
             elif mark.start in self._marks_in_utc:
                 forms = [_PLAIN if form == _MOMENT else form for form in forms]
             if (mark.value, use) not in first_marks:

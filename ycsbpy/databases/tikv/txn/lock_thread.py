@@ -39,12 +39,12 @@ class LockThread:
 
     def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockResolution]:
         parsed = kvrpcpb.LockInfo.FromString(lock)
-        return self._ask(
+        return self._submit(
             lambda client, until: client.locks.resolve(parsed, start_ts, until, is_write=is_write), seconds
         )
 
     def settle(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
-        return self._ask(lambda client, until: client.locks.settle(start_ts, primary, keys, until), seconds)
+        return self._submit(lambda client, until: client.locks.settle(start_ts, primary, keys, until), seconds)
 
     def close(self) -> None:
         with self._lock:
@@ -53,14 +53,14 @@ class LockThread:
         if thread is None:
             return
         if self._started.exception() is None:
-            for question in running:
-                question.cancel()
+            for request in running:
+                request.cancel()
             loop, _, closing = self._started.result()
             loop.call_soon_threadsafe(closing.set)
         thread.join()
 
-    def _ask(
-        self, question: Callable[[TxnClient, float], Coroutine[Any, Any, ResultT]], seconds: float
+    def _submit(
+        self, request: Callable[[TxnClient, float], Coroutine[Any, Any, ResultT]], seconds: float
     ) -> Future[ResultT]:
         with self._lock:
             if self._is_closed:
@@ -72,14 +72,14 @@ class LockThread:
                 self._thread.start()
             loop, client, _ = self._started.result()
 
-            async def ask() -> ResultT:
+            async def run() -> ResultT:
                 try:
-                    return await question(client, asyncio.get_running_loop().time() + seconds)
+                    return await request(client, asyncio.get_running_loop().time() + seconds)
                 except CallFailed as error:
                     last = error.failures[-1]
                     raise ClusterError(f"{last.name}: {last.detail}" if last.detail else last.name) from None
 
-            future = asyncio.run_coroutine_threadsafe(ask(), loop)
+            future = asyncio.run_coroutine_threadsafe(run(), loop)
             self._running.add(future)
         future.add_done_callback(self._running.discard)
         return future

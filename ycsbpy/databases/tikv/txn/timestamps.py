@@ -51,7 +51,7 @@ class Timestamps:
         self._credentials = credentials
         self._calls = Calls()
         self._waiting: list[asyncio.Future[int]] = []
-        self._asking: asyncio.Task[None] | None = None
+        self._fetch_task: asyncio.Task[None] | None = None
         self._channel: grpc.aio.Channel | None = None
         self._stream: Any = None
         self._problem = ""
@@ -59,8 +59,8 @@ class Timestamps:
     async def close(self) -> None:
         """Close the connection. Callers that still wait are cancelled."""
         self._calls.cancel()
-        if self._asking is not None:
-            self._asking.cancel()
+        if self._fetch_task is not None:
+            self._fetch_task.cancel()
         for waiter in self._waiting:
             waiter.cancel()
         await self._disconnect()
@@ -69,21 +69,21 @@ class Timestamps:
         """Return a timestamp that is larger than all that PD gave out before this call. Raises ``CallFailed``."""
         waiter: asyncio.Future[int] = asyncio.get_running_loop().create_future()
         self._waiting.append(waiter)
-        if self._asking is None or self._asking.done():
-            self._asking = asyncio.create_task(self._ask_while_needed())
+        if self._fetch_task is None or self._fetch_task.done():
+            self._fetch_task = asyncio.create_task(self._serve_waiters())
         try:
             async with asyncio.timeout_at(deadline):
                 return await waiter
         except TimeoutError:
             raise CallFailed([Failure("no_timestamp", Proof.ATTEMPT_DEAD, self._problem)]) from None
 
-    async def _ask_while_needed(self) -> None:
+    async def _serve_waiters(self) -> None:
         pause = _FIRST_PAUSE_S
         while self._waiting:
             group, self._waiting = self._waiting[:_MAX_BATCH_SIZE], self._waiting[_MAX_BATCH_SIZE:]
             try:
                 async with asyncio.timeout(_RESPONSE_TIMEOUT_S):
-                    last = await self._ask(len(group))
+                    last = await self._fetch(len(group))
             except (ClusterError, grpc.aio.AioRpcError, grpc.aio.UsageError, asyncio.InvalidStateError) as error:
                 self._problem = str(getattr(error, "details", lambda: None)() or error)
             except TimeoutError:
@@ -100,7 +100,7 @@ class Timestamps:
             await asyncio.sleep(pause)
             pause = min(2 * pause, _MAX_BACKOFF_S)
 
-    async def _ask(self, count: int) -> int:
+    async def _fetch(self, count: int) -> int:
         """Request ``count`` timestamps from PD, and return the largest."""
         if self._stream is None:
             leader = await asyncio.to_thread(self._client.find_leader, self._calls)
