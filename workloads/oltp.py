@@ -87,11 +87,11 @@ class Keys:
 
     def special(self, draw: Draw, count: int) -> int:
         """Sample sysbench's "special" distribution: most keys fall in the upper part of a narrow central band."""
-        place, last = draw.random(), count - 1
-        if place < 1 - self.rand_spec_res / 100:
+        position, last = draw.random(), count - 1
+        if position < 1 - self.rand_spec_res / 100:
             return self.gaussian(draw, last)
         band = last * self.rand_spec_pct / 100
-        return int((last - band) / 2 + place * (band + 1))
+        return int((last - band) / 2 + position * (band + 1))
 
     def pareto(self, draw: Draw, count: int) -> int:
         return int(count * draw.random() ** math.log(self.rand_pareto_h, 1 - self.rand_pareto_h))

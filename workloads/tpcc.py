@@ -93,8 +93,8 @@ def description(draw: Draw) -> str:
     """Generate i_data or s_data: random text that contains "ORIGINAL" in 10% of the rows."""
     words = text(draw, 26, 50)
     if draw.chance(0.1):
-        place = draw.between(0, len(words) - 8)
-        return words[:place] + "ORIGINAL" + words[place + 8 :]
+        offset = draw.between(0, len(words) - 8)
+        return words[:offset] + "ORIGINAL" + words[offset + 8 :]
     return words
 
 
@@ -124,10 +124,10 @@ async def insert(db: Db, prefix: str, table: str, *rows: tuple[object, ...]) -> 
 LOAD = {table: insert_text(PREFIXES["ycsbpy"], table, rows=1) for table in TABLES}
 
 
-def place_in_district(number: int, customers: int) -> tuple[int, int, int]:
+def district_key(number: int, customers: int) -> tuple[int, int, int]:
     """Map a load's record number to the key (warehouse, district, id) of a customer or an order."""
-    earlier_districts, place = divmod(number, customers)
-    return earlier_districts // DISTRICTS + 1, earlier_districts % DISTRICTS + 1, place + 1
+    earlier_districts, index = divmod(number, customers)
+    return earlier_districts // DISTRICTS + 1, earlier_districts % DISTRICTS + 1, index + 1
 
 
 def delivered_orders(customers: int) -> int:
@@ -165,7 +165,7 @@ async def add_stock(db: Db, draw: Draw, items: int) -> None:
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
 async def add_customer(db: Db, draw: Draw, customers: int) -> None:
-    warehouse, district, customer = key = place_in_district(draw.number, customers)
+    warehouse, district, customer = key = district_key(draw.number, customers)
     name_number = customer if customer <= len(LAST_NAMES) else skewed(draw, 255, 157, len(LAST_NAMES))
     name = (text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
     phone, now = f"{draw.uniform(10**16):016}", datetime.now()
@@ -177,7 +177,7 @@ async def add_customer(db: Db, draw: Draw, customers: int) -> None:
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
 async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
-    warehouse, _, order = key = place_in_district(draw.number, customers)
+    warehouse, _, order = key = district_key(draw.number, customers)
     customer = order * 7919 % customers + 1  # a prime above the number of customers, so each has one order
     is_delivered = order <= delivered_orders(customers)
     now, line_count = str(datetime.now()), draw.between(5, 15)
@@ -347,8 +347,8 @@ async def payment(
         )
     else:
         await db.sql(f"UPDATE {prefix}customer SET {pay} WHERE {THE_CUSTOMER}", *payer, amount)
-    place = f"{warehouse_name}    {district_name}"
-    await insert(db, prefix, "history", (*payer, warehouse, district, datetime.now(), amount, place))
+    history_data = f"{warehouse_name}    {district_name}"
+    await insert(db, prefix, "history", (*payer, warehouse, district, datetime.now(), amount, history_data))
 
 
 @tpcc.operation(weight=4, transaction=True)

@@ -108,14 +108,14 @@ class OldModules:
 def keep_old_names(path: str) -> None:
     """Install the deprecated aliases of a module's names, class members and keyword arguments."""
     module = sys.modules[path]
-    for place, (old, new) in _KEYWORDS.get(path, {}).items():
-        owner, name = _owner(module, place)
+    for qualified_name, (old, new) in _KEYWORDS.get(path, {}).items():
+        owner, name = _owner(module, qualified_name)
         there = vars(owner)[name]
         function = _with_keyword(getattr(there, "__func__", there), old, new)
         setattr(owner, name, classmethod(function) if isinstance(there, classmethod) else function)
-    for place, new in _MEMBERS.get(path, {}).items():
-        owner, name = _owner(module, place)
-        setattr(owner, name, _OldMember(place, new))
+    for qualified_name, new in _MEMBERS.get(path, {}).items():
+        owner, name = _owner(module, qualified_name)
+        setattr(owner, name, _OldMember(qualified_name, new))
     if path in _NAMES:
         _add_names(module, _NAMES[path])
 
@@ -150,8 +150,8 @@ def _warn(old: str, new: str) -> None:
     warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=level)
 
 
-def _owner(module: ModuleType, place: str) -> tuple[Any, str]:
-    owner, _, name = place.rpartition(".")
+def _owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
+    owner, _, name = qualified_name.rpartition(".")
     return getattr(module, owner) if owner else module, name
 
 

@@ -199,7 +199,7 @@ cdef class Caller:
 
     cdef list take_ended(self):
         self.queue.get().ended.take(self.ended)
-        return [self.complete(self.ended[place]) for place in range(self.ended.size())]
+        return [self.complete(self.ended[position]) for position in range(self.ended.size())]
 
     cdef _Pending complete(self, Call* call):
         cdef _Pending pending = self.running[call.number]

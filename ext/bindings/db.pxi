@@ -45,11 +45,11 @@ cdef class _KeyCalls:
     cdef readonly int64_t sum_ns
     cdef readonly int64_t max_ns
     cdef readonly set places
-    cdef bint needs_places
+    cdef bint needs_locations
 
     def __cinit__(self):
         self.places = set()
-        self.needs_places = True
+        self.needs_locations = True
 
     cdef void record_call(self, int64_t began_ns, bint has_failed) noexcept:
         cdef int64_t ns = monotonic_ns() - began_ns
@@ -189,8 +189,8 @@ cdef class DbCalls:
     cdef _Call on_keys(self, str name, awaitable, CallCategory category, subject, int writes):
         cdef _Call call = self.begun(awaitable, category, subject, writes)
         call.counts = self.tally().calls_named(name)
-        if call.counts.needs_places:
-            call.counts.needs_places = self._record_call_site(call.counts.places, call.counts.count)
+        if call.counts.needs_locations:
+            call.counts.needs_locations = self._record_call_site(call.counts.places, call.counts.count)
         return call
 
     cdef _Call begun(self, awaitable, CallCategory category, subject, int writes):

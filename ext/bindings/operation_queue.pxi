@@ -97,14 +97,14 @@ cdef class OperationQueue:
     cdef add_statement(self, tuple call):
         """Add the arguments of `db.sql`, in the form that `ext/servers/sql/single_statements.hpp` reads."""
         cdef int64_t integer
-        cdef Py_ssize_t place
+        cdef Py_ssize_t position
         self._block.add_row(OpKind.update, utf8_of(call[0]), 0, 0)
-        for place in range(1, len(call)):
-            if type(call[place]) is int:
-                integer = call[place]
+        for position in range(1, len(call)):
+            if type(call[position]) is int:
+                integer = call[position]
                 self._block.add_value(<uint32_t> ParameterType.integer, string_view(<char*> &integer, sizeof(integer)))
             else:
-                self._block.add_value(<uint32_t> ParameterType.text, utf8_of(call[place]))
+                self._block.add_value(<uint32_t> ParameterType.text, utf8_of(call[position]))
 
     cdef str add_batch(self, list rows):
         kind = rows[0].kind

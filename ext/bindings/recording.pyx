@@ -258,12 +258,12 @@ cdef class LatencyCounts:
 def add_sparse(counters, bytes sparse not None):
     cdef Py_buffer buffer
     cdef const char* entries = sparse
-    cdef size_t place, index
+    cdef size_t position, index
     cdef uint64_t entry = 0
     PyObject_GetBuffer(counters, &buffer, PyBUF_WRITABLE)
     try:
-        for place in range(<size_t> len(sparse) // sizeof(uint64_t)):
-            memcpy(&entry, entries + place * sizeof(uint64_t), sizeof(uint64_t))
+        for position in range(<size_t> len(sparse) // sizeof(uint64_t)):
+            memcpy(&entry, entries + position * sizeof(uint64_t), sizeof(uint64_t))
             index = entry & ((1 << INDEX_BITS) - 1)
             if index >= <size_t> buffer.len // sizeof(uint64_t):
                 raise ValueError(f"sparse: there is no counter {index}")

@@ -215,7 +215,7 @@ cdef class SqlChannel(Channel):
     cdef send_next_type_query(self, answer):
         """Send the next query that looks up parameter types, or the statement itself after the last query."""
         cdef StatementCodec* codec = self.codec.get()
-        cdef size_t place
+        cdef size_t position
         try:
             text, types = self.type_queries.send(answer)
         except StopIteration:
@@ -229,8 +229,8 @@ cdef class SqlChannel(Channel):
             codec.send(0, view(text))
         else:
             codec.parameters.resize(len(types))
-            for place in range(codec.parameters.size()):
-                codec.parameters[place].oid = types[place]
+            for position in range(codec.parameters.size()):
+                codec.parameters[position].oid = types[position]
             codec.describe(view(text))
         self.send_output()
 

@@ -104,7 +104,7 @@ cdef class SqlStatement:
                 request.unfitted = values
             return request
         request = Request.__new__(Request)
-        cdef size_t place
+        cdef size_t position
         request._loop = self.loop
         request.statement = request.origin = self
         request.limit_ns = limit_ns
@@ -112,8 +112,8 @@ cdef class SqlStatement:
         request.values = values
         request.size = len(self.text)
         request.parameters.resize(self.order.size())
-        for place in range(self.order.size()):
-            request.set_parameter(&request.parameters[place], values[self.order[place]])
+        for position in range(self.order.size()):
+            request.set_parameter(&request.parameters[position], values[self.order[position]])
         return request
 
 
@@ -192,17 +192,17 @@ cdef class Request(_Future):
             return self.fit_again()
         cdef SqlStatement statement = self.statement
         cdef Parameter* parameter
-        cdef size_t place
+        cdef size_t position
         cdef int64_t chosen
         cdef bint is_complete = True
-        for place in range(statement.origins.size() if statement.types is not None else 0):
-            parameter = &self.parameters[place]
-            chosen = statement.chosen_types[statement.origins[place] * KINDS + parameter.kind]
+        for position in range(statement.origins.size() if statement.types is not None else 0):
+            parameter = &self.parameters[position]
+            chosen = statement.chosen_types[statement.origins[position] * KINDS + parameter.kind]
             if chosen < 0:
                 is_complete = False
                 continue
             parameter.oid = chosen
-            if parameter.kind >= OF_LIST and (text := statement.types.text_of_list(self.values[place], chosen)):
+            if parameter.kind >= OF_LIST and (text := statement.types.text_of_list(self.values[position], chosen)):
                 self.set_text(parameter, self.keep(text))
         return is_complete
 
@@ -219,9 +219,9 @@ cdef class Request(_Future):
     cdef object make_type_queries(self, bint is_in_transaction):
         if self.unfitted is not None:
             return self.origin.shapes.fetch_column_types()
-        cdef size_t place
+        cdef size_t position
         cdef SqlStatement statement = self.statement
-        kinds = [(statement.origins[place], self.parameters[place].kind) for place in range(self.parameters.size())]
+        kinds = [(statement.origins[position], self.parameters[position].kind) for position in range(self.parameters.size())]
         return statement.types.choose(kinds, is_in_transaction)
 
     cdef object keep(self, value):

@@ -35,7 +35,7 @@ cdef class Batch:
     cdef readonly Insert insert
     cdef readonly list values
     cdef readonly Py_ssize_t rows
-    cdef Py_ssize_t place  # position in the list of batches
+    cdef Py_ssize_t position  # position in the list of batches
     cdef uint64_t record  # the last record that added a row to this batch
 
 
@@ -127,9 +127,9 @@ cdef class WaitingRows:
     cdef bint may_overtake(self, Batch batch) except -1:
         """Whether a row in this batch may be sent before the rows in later batches."""
         cdef Batch later
-        cdef Py_ssize_t place
-        for place in range(batch.place + 1, len(self.batches)):
-            later = self.batches[place]
+        cdef Py_ssize_t position
+        for position in range(batch.position + 1, len(self.batches)):
+            later = self.batches[position]
             if later.insert.table is None:  # a trigger or default may read the last inserted id, even another record's
                 return False
             if later.record != self.record:
@@ -142,7 +142,7 @@ cdef class WaitingRows:
         cdef Batch batch = Batch.__new__(Batch)
         batch.insert = insert
         batch.values = []
-        batch.place = len(self.batches)
+        batch.position = len(self.batches)
         self.batches.append(batch)
         self.last_batches[insert] = batch
         return batch
@@ -216,14 +216,14 @@ cdef inline char escape_letter(char character) noexcept:
 
 
 cdef int append_escaped(string& data, string_view text) except -1:
-    cdef size_t start = 0, place
+    cdef size_t start = 0, position
     cdef char character
-    for place in range(text.size()):
-        character = text[place]
+    for position in range(text.size()):
+        character = text[position]
         if character == b"\\" or character == b"\t" or character == b"\n" or character == b"\r":
-            data.append(text.data() + start, place - start)
+            data.append(text.data() + start, position - start)
             data.push_back(b"\\")
             data.push_back(escape_letter(character))
-            start = place + 1
+            start = position + 1
     data.append(text.data() + start, text.size() - start)
     return 0

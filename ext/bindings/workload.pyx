@@ -479,12 +479,12 @@ cdef class RowResults:
 
     cdef object found_with(self, dict row):
         """Return ``found._replace(row=row)``, without the cost of Python calls and temporary tuples."""
-        cdef Py_ssize_t place, size = len(self._found)
+        cdef Py_ssize_t position, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
-        for place in range(size):
-            item = row if place == 1 else self._found[place]
+        for position in range(size):
+            item = row if position == 1 else self._found[position]
             Py_INCREF(item)
-            PyTuple_SET_ITEM(result, place, item)
+            PyTuple_SET_ITEM(result, position, item)
         return result
 
     cdef dict whole_row(self, bytes data):

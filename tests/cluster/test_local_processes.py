@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from ycsbpy.cluster.tikv import Place
+    from ycsbpy.cluster.tikv import ServerLayout
 
 
 class Pd:
@@ -106,13 +106,13 @@ class Backend(ProcessBackend):
     name = "test"
     new_store_is = "Up"
 
-    def _launch_pd(self, place: Place) -> Launch:
+    def _launch_pd(self, layout: ServerLayout) -> Launch:
         return Launch(["pd"], "", {})
 
-    def _launch_store(self, place: Place) -> Launch:
+    def _launch_store(self, layout: ServerLayout) -> Launch:
         if self.new_store_is:
-            known = next((view for view in Pd.views.values() if view.address == place.address), None)
-            new = StoreView(len(Pd.views) + 1, place.address, "", self.new_store_is, 0, 0)
+            known = next((view for view in Pd.views.values() if view.address == layout.address), None)
+            new = StoreView(len(Pd.views) + 1, layout.address, "", self.new_store_is, 0, 0)
             Pd.views[(known or new).id] = replace(known or new, started_at=int(time.time()) + 60)
         return Launch(["store"], "", {})
 

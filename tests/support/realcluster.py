@@ -18,7 +18,7 @@ from standins import free_port
 
 from ycsbpy.cluster import tikv
 from ycsbpy.cluster.backends.local_processes import GRACEFUL, local_environment
-from ycsbpy.cluster.tikv import Place
+from ycsbpy.cluster.tikv import ServerLayout
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.cluster import RunningStore
@@ -91,10 +91,10 @@ class RealCluster:
         self.pd_address = self._pd.address
         self.endpoints = [self.pd_address]
 
-    def _place(self, name: str, port: int, other: int) -> Place:
+    def _place(self, name: str, port: int, other: int) -> ServerLayout:
         folder = self.folder / name
         folder.mkdir()
-        return Place(name, folder, "127.0.0.1", port, other)
+        return ServerLayout(name, folder, "127.0.0.1", port, other)
 
     def __enter__(self) -> Self:
         try:
@@ -136,12 +136,12 @@ class RealCluster:
     def http(self) -> PdHttp:
         return PdHttp(self.endpoints, tls=self.tls)
 
-    def _start_store(self, place: Place) -> Child:
+    def _start_store(self, place: ServerLayout) -> Child:
         security = self._security("ca-path", "cert-path", "key-path")
         config = tikv.write_toml(place.folder / "tikv.toml", tikv.merged(self._settings, security))
         return self._start(place, tikv.tikv_command(self._programs[TIKV_SERVER], place, (self.pd_address,), config))
 
-    def _start(self, place: Place, command: list[str]) -> Child:
+    def _start(self, place: ServerLayout, command: list[str]) -> Child:
         if self._certificates is not None:
             command = [word.replace("http://", "https://") for word in command]
         log = place.folder / "output.log"

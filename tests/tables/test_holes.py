@@ -105,7 +105,7 @@ def test_reads_that_fail_are_repeated_and_never_count_as_missing(monkeypatch):
 def test_a_note_stays_small_and_keeps_every_place():
     places = [number**2 * 10**9 for number in range(500)]
     text = json.dumps((Suspects() + Suspects.at(*places)).to_checkpoint())
-    stored = Suspects.from_checkpoint(json.loads(text)).places
+    stored = Suspects.from_checkpoint(json.loads(text)).interruptions
     assert len(text) < 1500
     assert all(any(place in one for one in stored) for place in places)
 

@@ -57,7 +57,7 @@ def report_load(arguments: BenchArguments, workers: str | None, *, resume: bool)
 
 
 def _resume_line(job: Job) -> str:
-    return f"--resume: the load begins at {job.config._place_in_load(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
+    return f"--resume: the load begins at {job.config._format_load_position(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 
 def report_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:

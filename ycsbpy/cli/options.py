@@ -560,12 +560,12 @@ def given_endpoints(pd: str | None) -> tuple[str, ...]:
     """
     from ycsbpy.config import written_value
 
-    place, file = "--pd", user_file()
+    origin, file = "--pd", user_file()
     if pd is None and file is not None:
-        place, pd = f"{file}: tikv.pd", written_value("tikv.pd", user_file=file) or None
+        origin, pd = f"{file}: tikv.pd", written_value("tikv.pd", user_file=file) or None
     arguments = tuple(address.strip() for address in pd.split(",") if address.strip()) if pd else ()
     if pd is not None and any(
         "/" in address or not address.rpartition(":")[2].isdigit() for address in arguments or ("",)
     ):
-        raise UsageError(f'{place}: "{pd}" is not HOST:PORT')
+        raise UsageError(f'{origin}: "{pd}" is not HOST:PORT')
     return arguments

@@ -242,8 +242,8 @@ class ForPrograms(Printer):
                 click.echo(line, err=True)
             for title, text in [*details(phase, show), *document_details(document)]:
                 click.echo(fitted(f"{title}: {text}", sys.stderr), err=True)
-            for place, (title, text) in enumerate(why_lines(phase)):
-                label = f"{title}:" if place == 0 else ""
+            for index, (title, text) in enumerate(why_lines(phase)):
+                label = f"{title}:" if index == 0 else ""
                 click.echo(fitted(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:

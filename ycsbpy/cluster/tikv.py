@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 __all__ = [
-    "Place",
+    "ServerLayout",
     "merged",
     "parse_size",
     "pd_command",
@@ -69,7 +69,7 @@ TIKV_CONFIG: dict[str, Any] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class ServerLayout:
     """A process's name, folder, host and ports. ``other_port`` is PD's peer port or TiKV's status port."""
 
     name: str
@@ -116,34 +116,34 @@ def shown_size(size: int) -> str:
     return f"{size}B"
 
 
-def pd_command(program: Path, place: Place, config: Path) -> list[str]:
+def pd_command(program: Path, layout: ServerLayout, config: Path) -> list[str]:
     """Build the command line of a single-node pd-server."""
-    client, peer = f"http://{place.address}", f"http://{place.other_address}"
+    client, peer = f"http://{layout.address}", f"http://{layout.other_address}"
     return [
         str(program),
-        f"--name={place.name}",
-        f"--data-dir={place.folder / 'data'}",
+        f"--name={layout.name}",
+        f"--data-dir={layout.folder / 'data'}",
         f"--peer-urls={peer}",
         f"--advertise-peer-urls={peer}",
         f"--client-urls={client}",
         f"--advertise-client-urls={client}",
-        f"--log-file={place.folder / 'pd.log'}",
-        f"--initial-cluster={place.name}={peer}",
+        f"--log-file={layout.folder / 'pd.log'}",
+        f"--initial-cluster={layout.name}={peer}",
         f"--config={config}",
     ]
 
 
-def tikv_command(program: Path, place: Place, endpoints: tuple[str, ...], config: Path) -> list[str]:
+def tikv_command(program: Path, layout: ServerLayout, endpoints: tuple[str, ...], config: Path) -> list[str]:
     """Build the command line of a tikv-server."""
     return [
         str(program),
-        f"--addr={place.address}",
-        f"--advertise-addr={place.address}",
-        f"--status-addr={place.other_address}",
+        f"--addr={layout.address}",
+        f"--advertise-addr={layout.address}",
+        f"--status-addr={layout.other_address}",
         f"--pd-endpoints={','.join(f'http://{endpoint}' for endpoint in endpoints)}",
         f"--config={config}",
-        f"--data-dir={place.folder / 'data'}",
-        f"--log-file={place.folder / 'tikv.log'}",
+        f"--data-dir={layout.folder / 'data'}",
+        f"--log-file={layout.folder / 'tikv.log'}",
     ]
 
 

@@ -196,7 +196,7 @@ class Config:
         """Return the number of records in a full load. ``insertstart`` and ``insertcount`` select a range of them."""
         return self.integer("recordcount")
 
-    def _place_in_load(self, number: int) -> str:
+    def _format_load_position(self, number: int) -> str:
         """Format a position in the load for messages, such as ``record 1,000``."""
         return f"record {number:,}"
 
@@ -285,9 +285,9 @@ def load_config(
     """
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHost)}
-    in_url = {name for name, text in (flags or {}).items() if _place(text, "") == IN_URL}
+    in_url = {name for name, text in (flags or {}).items() if _origin_of(text, "") == IN_URL}
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
-    by_scheme = {name: set_flags.pop(name) for name, text in (flags or {}).items() if _place(text, "") == BY_SCHEME}
+    by_scheme = {name: set_flags.pop(name) for name, text in (flags or {}).items() if _origin_of(text, "") == BY_SCHEME}
     written = [
         *(_Written(name, text, BY_SCHEME, Rank.USER) for name, text in by_scheme.items()),
         *_written_by_user(user_file, warnings),
@@ -359,7 +359,7 @@ def _file_names(argument: str) -> list[str]:
     """Split a ``-P`` argument such as ``a,b`` or ``=a`` into file names, unless a file has exactly that name."""
     if os.access(os.path.expanduser(argument.replace("\0", "")), os.F_OK):  # noqa: PTH111  this one raises nothing
         return [argument]
-    names = [Placed(name, _place(argument, "-P")) for name in argument.removeprefix("=").split(",") if name]
+    names = [Placed(name, _origin_of(argument, "-P")) for name in argument.removeprefix("=").split(",") if name]
     return [*names] or [argument]
 
 
@@ -385,23 +385,23 @@ def _find_file(name: str) -> tuple[Path, str]:
 
     ``workloads/NAME`` also finds a built-in workload, because that is its path in YCSB's repository.
     """
-    shown_name, place = file_name(name), _place(name, "-P")
+    shown_name, origin = file_name(name), _origin_of(name, "-P")
     if name == "-":
         return Path(name), shown_name
     try:
         path = Path(name).expanduser()
         if stat.S_ISDIR(path.stat().st_mode):
-            raise UsageError(f"{place} {shown_name}: is a folder, not a file")
+            raise UsageError(f"{origin} {shown_name}: is a folder, not a file")
         if advice := _NO_WORKLOADS.get(path.suffix.lower()):
-            raise UsageError(f"{place} {shown_name}: is neither a property file nor a scenario; {advice}")
+            raise UsageError(f"{origin} {shown_name}: is neither a property file nor a scenario; {advice}")
         return path, shown_name  # not necessarily a regular file: a shell's <(…) is a pipe
     except (FileNotFoundError, NotADirectoryError):
         pass
     except (OSError, RuntimeError, ValueError) as error:  # too long, no permission, unknown home folder, or a NUL byte
-        raise UsageError(f"{place} {safe_text(shown_name)}: {getattr(error, 'strerror', None) or error}") from error
+        raise UsageError(f"{origin} {safe_text(shown_name)}: {getattr(error, 'strerror', None) or error}") from error
     if "://" in name:
         raise UsageError(
-            f"{place}: a URL is not a file; write it in place of the database's name, in Python as database="
+            f"{origin}: a URL is not a file; write it in place of the database's name, in Python as database="
         )
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (builtin := find_builtin_workload(base)) is not None:
@@ -414,7 +414,7 @@ def _find_file(name: str) -> tuple[Path, str]:
         hint = f'; did you mean "{shown_name}.py"?'
     elif "=" in name:
         hint = "; to set a property, write -p"
-    raise UsageError(f"{place} {shown_name}: no such file, and no built-in workload of that name{hint}")
+    raise UsageError(f"{origin} {shown_name}: no such file, and no built-in workload of that name{hint}")
 
 
 def _names_workload(name: str) -> bool:
@@ -427,12 +427,12 @@ def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
     for override in overrides:
         name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
-        place = _place(override, "-p")
+        origin = _origin_of(override, "-p")
         if not equals and _names_workload(name):  # do not echo it: -ptpcc could also be a MySQL password
-            raise UsageError(f"{place}: write name=value; for a workload, a scenario or a property file, write -P")
+            raise UsageError(f"{origin}: write name=value; for a workload, a scenario or a property file, write -P")
         if not equals or not name:
-            raise UsageError(f'{place} "{printable(masked_unless_name(override))}": write name=value')
-        yield _Written(name, text, place, Rank.OPTION)
+            raise UsageError(f'{origin} "{printable(masked_unless_name(override))}": write name=value')
+        yield _Written(name, text, origin, Rank.OPTION)
 
 
 def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_Written]:
@@ -459,10 +459,10 @@ def _written_as_flags(flags: Mapping[str, str]) -> Iterator[_Written]:
     for name, text in flags.items():
         entry = find_property(name)
         flag = entry.flag if entry is not None and entry.flag else f"--{name}"
-        yield _Written(name, text, _place(text, flag), Rank.FLAG)
+        yield _Written(name, text, _origin_of(text, flag), Rank.FLAG)
 
 
-def _place(text: str, otherwise: str) -> str:
+def _origin_of(text: str, otherwise: str) -> str:
     return text.place if isinstance(text, Placed) else otherwise
 
 

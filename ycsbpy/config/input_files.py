@@ -109,8 +109,8 @@ def parse_json(text: str) -> Any:
     except RecursionError:
         too_deep = True
     except json.JSONDecodeError as error:
-        place = f"line {error.lineno}, column {error.colno}" if "\n" in text.strip() else f"column {error.pos + 1}"
-        raise ValueError(f"not JSON: {error.msg.lower().removesuffix(' at')} at {place}") from None
+        position = f"line {error.lineno}, column {error.colno}" if "\n" in text.strip() else f"column {error.pos + 1}"
+        raise ValueError(f"not JSON: {error.msg.lower().removesuffix(' at')} at {position}") from None
     if too_deep:
         raise ValueError(f"arrays and objects are nested too deeply; the limit is {MAX_NESTING} levels")
     return value

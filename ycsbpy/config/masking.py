@@ -137,12 +137,10 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
 
     With ``secret``, the whole value is a secret regardless of the property's name.
     """
-    places = set(_places(text, name))
+    spans = set(_secret_spans(text, name))
     if _is_label(name) and not secret:
-        _harmless.update(
-            text[begin:end] for begin, end in _passwords(text, _PART_OF_TEXT) if (begin, end) not in places
-        )
-    found = [text[begin:end] for begin, end in places]
+        _harmless.update(text[begin:end] for begin, end in _passwords(text, _PART_OF_TEXT) if (begin, end) not in spans)
+    found = [text[begin:end] for begin, end in spans]
     found += [piece for one in found for piece in re.split("[/?#@:&=,]", one)]  # URL parsers quote these pieces
     for value in (*found, text.strip()) if secret or is_secret(name, text) else found:
         if len(value) >= _MIN_SECRET_LENGTH and value.lower() not in ("true", "false", "none"):
@@ -160,7 +158,7 @@ def masked(name: str, text: str) -> str:
         return MASK
     # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
     is_setting = (name in PROPERTY_TABLE and name != "label") or _ACCOUNT_NAME.search(name) or _NUMBERS.fullmatch(text)
-    return _without_places(text if is_setting else _without_known(text), name)
+    return _mask_detected_secrets(text if is_setting else _without_known(text), name)
 
 
 def masked_broadly(name: str, text: str) -> str:
@@ -170,7 +168,9 @@ def masked_broadly(name: str, text: str) -> str:
     """
     if _SECRET.search(name):
         return MASK if text else ""
-    return _without(text, [*_named_places(text, lambda one, _: _SECRET.search(one)), *_passwords(text, _PART_OF_VALUE)])
+    return _without(
+        text, [*_named_secret_spans(text, lambda one, _: _SECRET.search(one)), *_passwords(text, _PART_OF_VALUE)]
+    )
 
 
 @lru_cache(maxsize=1024)
@@ -184,7 +184,7 @@ def trace_of(secret: str) -> str:
 
 def safe_text(text: str) -> str:
     """Mask secrets and replace terminal control characters in text from a driver, a server or a file."""
-    return without_controls(_without_places(_without_known(text)))
+    return without_controls(_mask_detected_secrets(_without_known(text)))
 
 
 def safe_data(text: str) -> str:
@@ -214,7 +214,7 @@ def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> 
                 argument.removesuffix(value) + (MASK if name.lower() in map(str.lower, secret) else masked(name, value))
             )
         else:
-            shown.append(_without_places(argument, "address"))
+            shown.append(_mask_detected_secrets(argument, "address"))
         hide_next = not hide_next and not equals and argument.startswith("--") and is_secret(argument)
     return shown
 
@@ -231,35 +231,35 @@ def _without_known(text: str) -> str:
 def _without_beginnings(text: str) -> str:
     """Mask the leading part of a secret that remains before the ellipsis of a truncated text."""
     *parts, last = re.split(r"""(['"]?…)""", text)
-    for place in range(0, len(parts), 2):
-        part = parts[place]
+    for index in range(0, len(parts), 2):
+        part = parts[index]
         sizes = (n for one in tuple(_known) for n in range(_MIN_SECRET_LENGTH, len(one)) if part.endswith(one[:n]))
         if size := max(sizes, default=0):
-            parts[place] = part[:-size] + MASK
+            parts[index] = part[:-size] + MASK
     return "".join([*parts, last])
 
 
-def _without_places(text: str, name: str = "") -> str:
-    if "=" not in text and ":" not in text and "Bearer" not in text:  # ``_places`` would find nothing
+def _mask_detected_secrets(text: str, name: str = "") -> str:
+    if "=" not in text and ":" not in text and "Bearer" not in text:  # ``_secret_spans`` would find nothing
         return text
-    return _without(text, _places(text, name))
+    return _without(text, _secret_spans(text, name))
 
 
-def _without(text: str, places: Iterable[tuple[int, int]]) -> str:
+def _without(text: str, spans: Iterable[tuple[int, int]]) -> str:
     kept, position = [], 0
-    for begin, end in sorted(places):
+    for begin, end in sorted(spans):
         if begin >= position:
             kept.append(text[position:begin])
         position = max(position, end)
     return MASK.join([*kept, text[position:]])
 
 
-def _places(text: str, name: str) -> Iterator[tuple[int, int]]:
+def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
     """Yield the (start, end) offsets of each secret ``S`` in ``password=S``, ``Bearer S`` and ``user:S@host``.
 
     ``name`` is the property's name, or empty if the text is not a property value.
     """
-    yield from _named_places(text, is_secret)
+    yield from _named_secret_spans(text, is_secret)
     yield from (token.span(1) for token in _BEARER.finditer(text))
     for option in _MECHANISM.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
         yield from (one.span(2) for one in _MECHANISM_PROPERTY.finditer(text, *option.span(1)) if is_secret(one[1]))
@@ -280,7 +280,7 @@ def _is_label(name: str) -> bool:
     return not _ADDRESS_NAME.search(name) and (name in PROPERTY_TABLE or _LABEL_NAME.search(name) is not None)
 
 
-def _named_places(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
+def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
     end = 0
     for name in _NAME.finditer(text):
         if name.start() >= end and is_hidden(name["name"], ""):

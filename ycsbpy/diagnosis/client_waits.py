@@ -41,7 +41,7 @@ def load_of(summary: Summary) -> ClientLoad:
 def is_builtin_scenario(summary: Summary) -> bool:
     """Return whether all calls came from a built-in scenario, whose code the user should not be advised to change."""
     calls = (call for each in summary.calls.values() for call in (*each.statements.values(), *each.key_calls.values()))
-    files = {place.partition(":")[0] for call in calls for place in call.places}
+    files = {location.partition(":")[0] for call in calls for location in call.places}
     return bool(files) and files <= {path.name for path in builtin_scenario_paths().values()}
 
 

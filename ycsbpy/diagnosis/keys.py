@@ -37,7 +37,7 @@ class _Column:
         samples = []
         for one in both:
             kept = round(one.requests * density)
-            samples += [one.samples[place * len(one.samples) // kept] for place in range(kept)]
+            samples += [one.samples[index * len(one.samples) // kept] for index in range(kept)]
         return _Column(later.end_s, self.windows + later.windows, requests, samples)
 
 
@@ -62,7 +62,7 @@ class KeySamples:
         if not keys:
             return None
         ranges = [[key for key, _ in group] for _, group in groupby(_placed(keys, 0, _RANGES), lambda pair: pair[1])]
-        range_of = {key: place for place, group in enumerate(ranges) for key in group}
+        range_of = {key: index for index, group in enumerate(ranges) for key in group}
         by_key, by_region, leaders = Counter[bytes](), Counter[int](), {}
         rates, begin_s = [], 0.0
         for column in columns:
@@ -99,8 +99,8 @@ def _placed(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple
         return
     at = len(os.path.commonprefix([keys[0], keys[-1]]))  # noqa: RUF071  these are no paths
     groups = [[*group] for _, group in groupby(keys, lambda key: key[at : at + 1])]
-    for place, group in enumerate(groups):
-        yield from _placed(group, begin + place * width / len(groups), width / len(groups))
+    for index, group in enumerate(groups):
+        yield from _placed(group, begin + index * width / len(groups), width / len(groups))
 
 
 def _text(key: bytes) -> str:

@@ -82,7 +82,7 @@ def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
     flat: dict[str, str] = {}
     for name, value in config.items():
         if isinstance(value, list) and any(isinstance(each, dict) for each in value):
-            flat |= flattened({str(place): each for place, each in enumerate(value)}, f"{prefix}{name}.")
+            flat |= flattened({str(index): each for index, each in enumerate(value)}, f"{prefix}{name}.")
         elif isinstance(value, dict):
             flat |= flattened(value, f"{prefix}{name}.")
         else:
@@ -228,22 +228,22 @@ class Scraper:
                 return
 
     def _update(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
-        for place, entry in enumerate(entries):
+        for index, entry in enumerate(entries):
             store = store_of(entry)
             if store.id in self._sources:
                 self._sources[store.id][0].store = store
             elif not store.labels.get("engine", "").startswith("tiflash"):
                 address = status_address(store.address, str(entry["store"].get("status_address", "")))
                 source = _Source(store, address, context, min(240, max(16, _ALL_POINTS // len(entries))))
-                thread = threading.Thread(target=self._follow_store, args=(source, place), name="scrapes", daemon=True)
+                thread = threading.Thread(target=self._follow_store, args=(source, index), name="scrapes", daemon=True)
                 thread.start()
                 self._sources[store.id] = source, thread
 
-    def _follow_store(self, source: _Source, place: int) -> None:
+    def _follow_store(self, source: _Source, index: int) -> None:
         if source.read_config() and not self._ended.is_set():
             source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
-        pause = place * _STAGGER_S * min(1.0, len(self._sources) / 10)
+        pause = index * _STAGGER_S * min(1.0, len(self._sources) / 10)
         size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
         while not self._ended.wait(pause):
             source.scrape()

@@ -161,10 +161,10 @@ def _class(node: ast.ClassDef) -> Iterator[str]:
 def _members(body: Iterable[ast.stmt]) -> Iterator[str]:
     """List the fields, properties and methods with their docstrings."""
     nodes = [*body]
-    for place, node in enumerate(nodes):
+    for index, node in enumerate(nodes):
         text: str | None = None
         if isinstance(node, ast.AnnAssign):
-            following = nodes[place + 1] if place + 1 < len(nodes) else None
+            following = nodes[index + 1] if index + 1 < len(nodes) else None
             if isinstance(following, ast.Expr) and isinstance(following.value, ast.Constant):
                 text = str(following.value.value)
             shown = ast.unparse(node)

@@ -55,18 +55,18 @@ class ConnectionLog:
         for listener in self.listeners:
             listener()
 
-    def lost(self, place: str) -> None:
-        self._lost[place] += 1
+    def lost(self, server: str) -> None:
+        self._lost[server] += 1
         self.disturbed()
 
-    def made(self, place: str) -> None:
-        if self._made_again[place] < self._lost[place]:
-            self._made_again[place] += 1
+    def made(self, server: str) -> None:
+        if self._made_again[server] < self._lost[server]:
+            self._made_again[server] += 1
 
-    def renewed(self, place: str, message: str) -> None:
+    def renewed(self, server: str, message: str) -> None:
         """Record that all connections to a server are being reopened after an error such as "read only"."""
-        self._signs.setdefault(place, message)
-        self._renewed[place] += 1
+        self._signs.setdefault(server, message)
+        self._renewed[server] += 1
         self.disturbed()
 
     @property
@@ -74,31 +74,33 @@ class ConnectionLog:
         """Whether connections were reopened after an error such as "read only"."""
         return bool(self._renewed)
 
-    def left_out(self, place: str, reason: str) -> None:
+    def left_out(self, server: str, reason: str) -> None:
         """Record that one of several servers gets no load, because it rejected a connection or lost its last one."""
-        self._left_out.setdefault(place, reason)
+        self._left_out.setdefault(server, reason)
         self.disturbed()
 
-    def displaced(self, place: str, count: int, advice: str) -> None:
+    def displaced(self, server: str, count: int, advice: str) -> None:
         """Record that prepared statements were evicted from a full cache."""
         if self.cache_warning is None:
-            self._displaced[place, advice] += count
+            self._displaced[server, advice] += count
 
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._made_again.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
             yield make_problem(Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened")
-        for place, rounds in self._renewed.items():
+        for server, rounds in self._renewed.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
-            text = f'{times}, in case the address leads to another server now; {place} returned "{self._signs[place]}"'
+            text = (
+                f'{times}, in case the address leads to another server now; {server} returned "{self._signs[server]}"'
+            )
             if self.why_not_renewed:
                 text += f"; but {self.why_not_renewed}"
             yield make_problem(Kind.CONNECTIONS_RENEWED, text)
-        for place, reason in self._left_out.items():
-            yield make_problem(Kind.SERVER_LEFT_OUT, f"{place}: {reason}; the other servers got its load")
-        for (place, advice), count in self._displaced.items():
-            text = f"{count:,} evicted on {place}, and preparing is part of the latency; {advice}"
+        for server, reason in self._left_out.items():
+            yield make_problem(Kind.SERVER_LEFT_OUT, f"{server}: {reason}; the other servers got its load")
+        for (server, advice), count in self._displaced.items():
+            text = f"{count:,} evicted on {server}, and preparing is part of the latency; {advice}"
             yield make_problem(Kind.STATEMENTS_NOT_KEPT, text)
         if self.cache_warning is not None:
             yield self.cache_warning

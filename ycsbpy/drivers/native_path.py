@@ -65,7 +65,7 @@ class SingleStatements:
     name: str
     kind: int
     draw: Callable[[Phase, int], SqlCall]
-    place: str
+    source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     events_without_rows: Mapping[str, int]
     """The ``db.count`` events to record if the statement finds no row."""

@@ -183,11 +183,11 @@ class LoadLog:
     def missing(self, records: range) -> list[range]:
         """Return the subranges of ``records`` that no committed batch covers."""
         runs, first = [], records.start
-        for place in range(bisect_right(self.loaded, first, key=lambda run: run.stop), len(self.loaded)):
-            if self.loaded[place].start >= records.stop:
+        for index in range(bisect_right(self.loaded, first, key=lambda run: run.stop), len(self.loaded)):
+            if self.loaded[index].start >= records.stop:
                 break
-            runs.append(range(first, self.loaded[place].start))
-            first = self.loaded[place].stop
+            runs.append(range(first, self.loaded[index].start))
+            first = self.loaded[index].stop
         return [run for run in (*runs, range(first, records.stop)) if run]
 
 

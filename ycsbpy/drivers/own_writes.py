@@ -58,15 +58,15 @@ class _HiddenRanges:
 
     def add(self, start: bytes, end: bytes) -> None:
         first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
-        self._edges[first:last] = [edge for edge, place in ((start, first), (end, last)) if place % 2 == 0]
+        self._edges[first:last] = [edge for edge, index in ((start, first), (end, last)) if index % 2 == 0]
 
     def skip_beginning(self, keys: _Range) -> _Range:
         """Return the scan range without any leading part that is fully overwritten or deleted."""
         if not keys.reverse:
-            if (place := bisect_right(self._edges, keys.start)) % 2:
-                return keys._replace(start=self._edges[place])
-        elif keys.end is not None and (place := bisect_left(self._edges, keys.end)) % 2:
-            return keys._replace(end=self._edges[place - 1])
+            if (index := bisect_right(self._edges, keys.start)) % 2:
+                return keys._replace(start=self._edges[index])
+        elif keys.end is not None and (index := bisect_left(self._edges, keys.end)) % 2:
+            return keys._replace(end=self._edges[index - 1])
         return keys
 
 

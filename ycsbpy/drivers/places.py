@@ -17,7 +17,7 @@ PLACED_CALLS = 50
 slow."""
 
 
-def record_call_site(places: set[str]) -> None:
+def record_call_site(call_sites: set[str]) -> None:
     """Add the calling line of the user's code, such as ``shop.py:12``, to the set.
 
     Nothing is added if the call runs in a separate task, or if ycsbpy makes the call itself, as with a commit.
@@ -26,7 +26,7 @@ def record_call_site(places: set[str]) -> None:
     while frame is not None and _package_of(frame) == "ycsbpy":
         frame = frame.f_back
     if frame is not None and _is_in_coroutine(frame):  # other frames belong to the event loop's caller
-        places.add(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
+        call_sites.add(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
 
 
 def _is_in_coroutine(frame: FrameType | None) -> bool:

@@ -218,8 +218,8 @@ def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.Entr
     return entries
 
 
-def _built_in_class(name: str, place: str) -> type[DriverBase]:
-    module, _, attribute = place.partition(":")
+def _built_in_class(name: str, import_path: str) -> type[DriverBase]:
+    module, _, attribute = import_path.partition(":")
     return _load_driver_class(name, "ycsbpy", lambda: getattr(importlib.import_module(module), attribute))
 
 

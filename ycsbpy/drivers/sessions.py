@@ -75,7 +75,7 @@ class StatementTally(dict[str, Statement]):
 
     def __init__(self) -> None:
         super().__init__()
-        self.places: dict[str, set[str]] = {}
+        self.call_sites: dict[str, set[str]] = {}
         """The scenario's source lines that sent each statement."""
         self._groups: set[str] = set()
 
@@ -88,7 +88,7 @@ class StatementTally(dict[str, Statement]):
                 name = OTHER_STATEMENTS
         counts = self.setdefault(name, Statement())
         if counts.count < PLACED_CALLS:
-            record_call_site(self.places.setdefault(name, set()))
+            record_call_site(self.call_sites.setdefault(name, set()))
         return counts
 
 

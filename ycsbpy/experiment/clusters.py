@@ -39,8 +39,8 @@ class Clusters:
         Raises ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster responds.
         """
         self._has_tikv = any(not case.server for case in cases)
-        places, errors = {_place(case): case for case in cases}, []
-        for place, case in places.items():
+        case_by_cluster, errors = {_cluster_key(case): case for case in cases}, []
+        for key, case in case_by_cluster.items():
             database = database_of(case.database, case.config)
             try:
                 await self._stack.enter_async_context(database.found(self._say))
@@ -56,15 +56,15 @@ class Clusters:
             if case.job.settings.pre_split != 1:
                 await database.check_splits(lambda _: None)
             database.check_beside(self._found.values())
-            self._found[place] = database
-        if len(errors) == len(places) and not may_be_down:
+            self._found[key] = database
+        if len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
         for reason in errors:
             self._say(f"warning: {reason}")
 
     def config(self, case: Case) -> Config:
         """Return a variant's configuration, with its cluster's address filled in."""
-        database = self._found.get(_place(case))
+        database = self._found.get(_cluster_key(case))
         config = case.config if database is None else database.placed(case.config)
         if case.server and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
             as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
@@ -73,8 +73,8 @@ class Clusters:
 
     def ends_with_sweep(self, case: Case) -> bool:
         """Whether the cluster of a variant was started for this sweep."""
-        return _place(case) in self._found and self._found[_place(case)].is_fresh
+        return _cluster_key(case) in self._found and self._found[_cluster_key(case)].is_fresh
 
 
-def _place(case: Case) -> tuple[object, ...]:
+def _cluster_key(case: Case) -> tuple[object, ...]:
     return (*case.server, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))

@@ -57,8 +57,8 @@ class SeriesSum:
 
     def add(self, series: PackedSeries) -> None:
         for name, parts in series.items():
-            for place, counts in enumerate(parts):
-                self._sums[name][place].add(counts)
+            for index, counts in enumerate(parts):
+                self._sums[name][index].add(counts)
 
     def series(self) -> dict[str, Series]:
         return {name: Series(*(one.counts() for one in sums.values())) for name, sums in self._sums.items()}

@@ -52,10 +52,10 @@ def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
 def _fork(sockets: Sequence[int]) -> tuple[int, list[int]]:
     """Fork a process for each socket after the first. Return the calling process's socket and child pids."""
     children = []
-    for place, other in enumerate(sockets[1:], 1):
+    for index, other in enumerate(sockets[1:], 1):
         child = os.fork()
         if not child:
-            for foreign in (sockets[0], *sockets[place + 1 :]):
+            for foreign in (sockets[0], *sockets[index + 1 :]):
                 os.close(foreign)
             return other, []
         children.append(child)

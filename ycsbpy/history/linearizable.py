@@ -121,12 +121,12 @@ def _check_groups(key: str, groups: list[_Group]) -> Violation | None:
             reason = "an old value was read after a newer one"
             return Violation(key, reason, earlier.with_others(later))
     moments = sorted((group for group in groups if not group.is_required), key=lambda group: group.last_begin)
-    place = 0
+    index = 0
     for group in moments:
-        while place < len(required) and required[place].last_begin <= group.last_begin:
-            place += 1
-        if place < len(required):
-            other = required[place]
+        while index < len(required) and required[index].last_begin <= group.last_begin:
+            index += 1
+        if index < len(required):
+            other = required[index]
             if other.first_end < group.last_begin and group.first_end < other.last_begin:
                 reason = "a write had no effect: only an older value was read after it"
                 return Violation(key, reason, other.with_others(group))

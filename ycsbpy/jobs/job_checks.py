@@ -61,11 +61,11 @@ def check_job(
     for warning in lifecycle_for(job.workload).warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
-        place = database.address() or "server that its own properties name"
+        address = database.address() or "server that its own properties name"
         if not capabilities.may_be_tidb:
-            warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {place}")
+            warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {address}")
         elif is_dry_run and job.database != "tidb":
-            warn(f"--pd: has no effect, unless the {place} is TiDB")
+            warn(f"--pd: has no effect, unless the {address} is TiDB")
     return database
 
 

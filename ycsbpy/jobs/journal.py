@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
-from ycsbpy.report.unfinished import Unfinished, places_for
+from ycsbpy.report.unfinished import Unfinished, journal_path_prefixes
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
 from ycsbpy.wording import seconds
@@ -50,7 +50,7 @@ class Journal(NullObserver):
 
     def __init__(self, report: str | None = None) -> None:
         file = report if report and not is_stream(report) else ""
-        self._places = [] if report is None else places_for(file)
+        self._candidate_paths = [] if report is None else journal_path_prefixes(file)
         self._folders: list[Unfinished] = []
         self._is_open = False
         """Whether the current journal folder is writable."""
@@ -65,7 +65,7 @@ class Journal(NullObserver):
 
     def following(self, sinks: Sinks, plan: PhasePlan, document: Document, say: Callable[[str], None]) -> Sinks:
         """Attach the journal to a phase, and return ``sinks`` with it added. ``document`` is the report so far."""
-        if not self._places:
+        if not self._candidate_paths:
             return sinks
         self._plan, self._document, self._say = plan, document, say
         return replace(sinks, windows=(*sinks.windows, self))
@@ -128,10 +128,10 @@ class Journal(NullObserver):
         """Save the partial results in the first writable folder. Return the error message, or an empty string."""
         document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
         reason = ""
-        while self._is_open or self._places:
+        while self._is_open or self._candidate_paths:
             try:
                 if not self._is_open:
-                    self._folders.append(Unfinished(self._places.pop(0)))
+                    self._folders.append(Unfinished(self._candidate_paths.pop(0)))
                     self._folders[-1].copy_windows(self._folders[0])
                 self._folders[-1].save(document, counts.windows)
             except (OSError, RunError) as error:

@@ -33,8 +33,8 @@ def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     data, ended_ns = workload.strict_data, time.time_ns()
     assert data is not None
 
-    def write(place: str) -> None:
-        with replacing(place) as new:
+    def write(target: str) -> None:
+        with replacing(target) as new:
             try:
                 data.save_log(os.fsencode(new), began_ns=began_ns, ended_ns=ended_ns)
             except RuntimeError as error:

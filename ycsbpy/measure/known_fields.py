@@ -35,11 +35,11 @@ _declared: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
 
 
 class InvalidFieldError(ValueError):
-    """A JSON field has an invalid value. ``place`` has the keys and indexes that lead to the field."""
+    """A JSON field has an invalid value. ``path`` has the keys and indexes that lead to the field."""
 
-    def __init__(self, reason: str, *place: object) -> None:
-        super().__init__(f"{'.'.join(f'{step!s:.40}' for step in place) or 'it'} {reason}")
-        self.reason, self.place = reason, place
+    def __init__(self, reason: str, *path: object) -> None:
+        super().__init__(f"{'.'.join(f'{step!s:.40}' for step in path) or 'it'} {reason}")
+        self.reason, self.path = reason, path
 
 
 def declare(*classes: type) -> None:
@@ -78,16 +78,16 @@ def made_of(cls: type[Made], data: Mapping[str, Any], /, **ready: Any) -> Made:
     return cls(**ready)
 
 
-def checked(kind: Any, value: Any, *place: object) -> Any:
+def checked(kind: Any, value: Any, *path: object) -> Any:
     """Validate a JSON value and convert it with ``kind``, a type or function. Raises ``InvalidFieldError``."""
     try:
         return _converted(kind, value) if get_origin(kind) is None else _generic(kind, value)
     except InvalidFieldError as error:
-        raise InvalidFieldError(error.reason, *place, *error.place) from None
+        raise InvalidFieldError(error.reason, *path, *error.path) from None
     except KeyError as error:
-        raise InvalidFieldError("is missing", *place, *error.args) from error
+        raise InvalidFieldError("is missing", *path, *error.args) from error
     except (ValueError, TypeError, AttributeError, IndexError, OverflowError) as error:
-        raise InvalidFieldError("is damaged", *place) from error
+        raise InvalidFieldError("is damaged", *path) from error
 
 
 @cache
@@ -130,7 +130,7 @@ def _generic(kind: Any, value: Any) -> Any:
     if not isinstance(value, tuple):
         _expect(value, list)
     kinds = parts if origin is tuple and parts[-1] is not ... else parts[:1] * len(value)
-    items = [checked(*pair, place) for place, pair in enumerate(zip(kinds, value, strict=True))]
+    items = [checked(*pair, index) for index, pair in enumerate(zip(kinds, value, strict=True))]
     return items if origin is list else tuple(items)
 
 

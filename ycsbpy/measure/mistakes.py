@@ -126,10 +126,10 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     """Return the statements that failed at an error's source line, most frequent first; none for a Python exception."""
     if error.kind not in calls or error.error.startswith("raised_"):
         return []
-    statements, place = calls[error.kind].statements, error.example.partition(": ")[0]
+    statements, location = calls[error.kind].statements, error.example.partition(": ")[0]
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}
-    at_place = [text for text, counts in failed.items() if place in counts.places]
-    return sorted(at_place or failed, key=lambda text: -failed[text].failed)
+    at_location = [text for text, counts in failed.items() if location in counts.places]
+    return sorted(at_location or failed, key=lambda text: -failed[text].failed)
 
 
 def _with_source(text: str, files: Sequence[str]) -> str:

@@ -22,7 +22,7 @@ __all__ = [
     "stores_to_json",
 ]
 
-_PLACES = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
+_LOCATION_SETTING = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Matches a store's addresses, paths and labels, which differ between any two clusters."""
 
 
@@ -105,7 +105,7 @@ def overview(stores: Sequence[Store]) -> dict[str, str]:
         **{
             name: _together(store.config.get(name, "unset") or '""' for store in stores if store.config)
             for name in settings
-            if not _PLACES.search(name)
+            if not _LOCATION_SETTING.search(name)
         },
     }
     return {name: text for name, text in info.items() if text}

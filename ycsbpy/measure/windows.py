@@ -196,8 +196,8 @@ class WindowLog(Sequence[Window]):
             return tuple(self[each] for each in range(*place.indices(len(self))))
         return Window.from_json(json.loads(self._text(range(len(self))[place])))
 
-    def _text(self, place: int) -> str:
-        begin, end = self._ends[place : place + 2]
+    def _text(self, index: int) -> str:
+        begin, end = self._ends[index : index + 2]
         text = bytes(self._recent[max(0, begin - self._written) : max(0, end - self._written)])
         if self._file is not None and begin < self._written:
             text = os.pread(self._file.fileno(), end - begin - len(text), begin) + text

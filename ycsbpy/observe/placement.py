@@ -40,16 +40,18 @@ class Rule:
 
     def isolation_problem(self, replicas: Iterable[tuple[str, Mapping[str, str]]]) -> str:
         """Describe how replicas, given as (role, store labels), violate the isolation level; empty if they do not."""
-        places = [
+        locations = [
             tuple(labels.get(key, "") for key in self.isolation)
             for role, labels in replicas
             if (role == "Learner") == (self.role == "learner") and self._allows(labels)
         ]
-        if len(set(places)) >= min(self.count, len(places)):
+        if len(set(locations)) >= min(self.count, len(locations)):
             return ""
-        crowded = max(sorted(places), key=places.count)
+        crowded = max(sorted(locations), key=locations.count)
         where = ", ".join(f"{key}={value or '(none)'}" for key, value in zip(self.isolation, crowded, strict=True))
-        return f"{places.count(crowded)} replicas are in {where}, although the isolation level is {self.isolation[-1]}"
+        return (
+            f"{locations.count(crowded)} replicas are in {where}, although the isolation level is {self.isolation[-1]}"
+        )
 
     def _allows(self, labels: Mapping[str, str]) -> bool:
         return all(

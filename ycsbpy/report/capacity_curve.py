@@ -113,15 +113,15 @@ class _Scale:
         latencies = [point.percentiles_ns[rank] for point in points]
         self._start = math.log(min(*latencies, limit_ns) / 2)
         self._width = math.log(max(*latencies, limit_ns)) - self._start
-        self._limit = self._place(limit_ns)
+        self._limit = self._bar_length(limit_ns)
         self.title = f"{'':{self._limit}}│ {duration(limit_ns)}"
 
     def bar(self, latency_ns: float) -> str:
         """Draw a latency as a bar, followed by the limit's marker if the bar does not cover it."""
-        length = self._place(latency_ns)
+        length = self._bar_length(latency_ns)
         return "█" * length if length > self._limit else f"{'█' * length:{self._limit}}│"
 
-    def _place(self, latency_ns: float) -> int:
+    def _bar_length(self, latency_ns: float) -> int:
         return max(1, round(_BAR * (math.log(latency_ns) - self._start) / self._width))
 
 

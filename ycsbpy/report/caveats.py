@@ -37,7 +37,7 @@ _SMALL_REGRESSION = 0.05
 _MAX_ADVISED_RUNS = 30
 _MAX_HIT_DIFFERENCE = 0.02
 _MAX_NAMES_SHOWN = 4
-_PLACES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
+_ENGINE_PHRASES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
 
 class ClientEngine(NamedTuple):
@@ -57,20 +57,20 @@ class ClientEngine(NamedTuple):
         return cls(run.engine, printable(run.why_python, 200))
 
     def __str__(self) -> str:
-        place = _PLACES[self.engine]
-        return f"{place} (because {self.why_python})" if self.why_python else place
+        phrase = _ENGINE_PHRASES[self.engine]
+        return f"{phrase} (because {self.why_python})" if self.why_python else phrase
 
 
 def different_paths(runs: Iterable[tuple[str, ClientEngine]]) -> str:
     """Return a warning if some runs used the native engine and others Python; otherwise an empty string."""
     names: dict[ClientEngine, list[str]] = {}
     for name, path in runs:
-        if path.engine in _PLACES:
+        if path.engine in _ENGINE_PHRASES:
             names.setdefault(path, []).append(name)
     if len({path.engine for path in names}) < 2:
         return ""
-    places = "; ".join(f"{some_of(names[path])} ran {path}" for path in sorted(names, reverse=True))
-    return f"{places}; Python adds more of its own time to each operation"
+    phrases = "; ".join(f"{some_of(names[path])} ran {path}" for path in sorted(names, reverse=True))
+    return f"{phrases}; Python adds more of its own time to each operation"
 
 
 def different_engine_threads(runs: Iterable[Summary]) -> str:

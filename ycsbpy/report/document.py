@@ -226,8 +226,8 @@ def read_document(path: str) -> Document:
     """Read a document of this or an earlier version. Raises ``UsageError`` if this version cannot read the file."""
     try:
         document = from_json(read_json(path, _MAX_REPORT_BYTES), file_name(path))
-        for place, phase in enumerate(document.phases):
-            checked(validate_summary, phase, "phases", place)
+        for index, phase in enumerate(document.phases):
+            checked(validate_summary, phase, "phases", index)
         if document.capacity is not None:
             checked(_check_capacity, document.capacity, "capacity")
     except InvalidFieldError as error:
@@ -266,5 +266,5 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     stored = checked(list, data.get("phases"), "phases")
     if len(stored) > _MAX_PHASES:
         raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")
-    phases = tuple(checked(summary_from_json, phase, "phases", place) for place, phase in enumerate(stored))
+    phases = tuple(checked(summary_from_json, phase, "phases", index) for index, phase in enumerate(stored))
     return made_of(Document, data, **(with_problems(data, phases) if schema == 1 else {"phases": phases}))

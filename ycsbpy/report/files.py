@@ -150,7 +150,7 @@ def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
 
 def write_file(path: str, text: str, *, private: bool = False) -> None:
     """Write a result atomically. If that fails, save it in a fallback folder and raise ``SavedElsewhereError``."""
-    write_somewhere(path, lambda place: write_whole(place, [text], private=private))
+    write_somewhere(path, lambda destination: write_whole(destination, [text], private=private))
 
 
 def write_files(texts: Mapping[str, str]) -> None:
@@ -176,13 +176,13 @@ def write_somewhere(path: str, write: Callable[[str], object]) -> None:
         if isinstance(error.__cause__, BrokenPipeError):  # the reader closed the pipe
             raise
         for folder in _spare_folders():
-            place = folder / Path(path).name
+            destination = folder / Path(path).name
             try:
-                write(str(place))
+                write(str(destination))
             except RunError:
                 shutil.rmtree(folder, ignore_errors=True)
             else:
-                raise SavedElsewhereError(f"{error}; saved as {place} instead") from error
+                raise SavedElsewhereError(f"{error}; saved as {destination} instead") from error
         raise
 
 

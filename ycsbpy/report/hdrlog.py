@@ -104,14 +104,14 @@ class IntervalLog(_Log):
 class SeriesLogs(_Log):
     """Writes a separate HdrHistogram log for each series, such as ``<prefix>READ.hdr``, as Java YCSB does."""
 
-    def __init__(self, prefix: str, place: Callable[[str], str] = str, unit: str = "ns") -> None:
+    def __init__(self, prefix: str, resolve_path: Callable[[str], str] = str, unit: str = "ns") -> None:
         """Check that files with this prefix can be created, or raise ``UsageError``.
 
-        ``place`` maps each log's name to the path that is actually written.
+        ``resolve_path`` maps each log's name to the path that is actually written.
         """
         super().__init__(unit)
         self._prefix = prefix
-        self._place = place
+        self._resolve_path = resolve_path
         self._files: dict[str, TextIO] = {}
         check_prefix(prefix)
 
@@ -124,7 +124,7 @@ class SeriesLogs(_Log):
         name = java_name(name)
         file = self._files.get(name)
         if file is None:
-            file = self._files[name] = open_for_writing(self._place(f"{self._prefix}{name}.hdr"))
+            file = self._files[name] = open_for_writing(self._resolve_path(f"{self._prefix}{name}.hdr"))
             file.write(_head(name, self._started_ns, self._unit))
         file.write(line + "\n")
         file.flush()

@@ -122,10 +122,10 @@ class NamedDocument:
         windows, blocks = self.run.windows, []
         if not self.has_seconds:
             return ()
-        for _, group in groupby(range(len(windows)), lambda place: place * BLOCKS // len(windows)):
+        for _, group in groupby(range(len(windows)), lambda index: index * BLOCKS // len(windows)):
             block = None
-            for place in group:
-                window = windows[place]
+            for index in group:
+                window = windows[index]
                 window = Window(window.start_ns, window.end_ns, window.series)  # skips the costly store metrics
                 block = window if block is None else block.until(window)
             if block is not None and block.seconds >= _FULL_S:

@@ -26,8 +26,8 @@ def html(summary: Summary) -> str:
     glances = summary.glances(over_time=True)
     columns = columns_of(glances)
     rows = [["", *(column.title for column in columns), "p99 over time"]]
-    for place, glance in enumerate(glances):
-        rows.append([escape(glance.name), *(column.cells[place] for column in columns), _bars(glance)])
+    for index, glance in enumerate(glances):
+        rows.append([escape(glance.name), *(column.cells[index] for column in columns), _bars(glance)])
     metrics = (f"{one.before}<b>{one.value}</b>{one.after}" for one in headline_metrics(summary.glance()))
     stages = stage_rows(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*details(summary), *why_lines(summary))]
@@ -58,11 +58,11 @@ def _bars(glance: Glance) -> str:
     if not highest:
         return ""
     parts = []
-    for place, value in enumerate(values):
+    for index, value in enumerate(values):
         if value is not None:
             height = max(1.0, _HEIGHT * value / highest)
             title = f"<title>{glance.time(value)}</title>"
-            box = f'x="{place * _BAR}" y="{_HEIGHT - height:.1f}" width="{_BAR - 1}" height="{height:.1f}"'
+            box = f'x="{index * _BAR}" y="{_HEIGHT - height:.1f}" width="{_BAR - 1}" height="{height:.1f}"'
             parts.append(f"<rect {box}>{title}</rect>")
     size = f'width="{_BAR * len(values)}" height="{_HEIGHT}"'
     return f'<svg {size} fill="#1f8a9e" role="img" aria-label="p99 over time">{"".join(parts)}</svg>'

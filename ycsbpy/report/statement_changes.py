@@ -79,9 +79,9 @@ def largest_change(sides: Sequence[Side], *, min_factor: float) -> str:
     all_ns = max(sum(each.values()) for each in of_sides)
     if text not in blocking and max(ns) - min(ns) < _MIN_CHANGE_FRACTION * all_ns:
         return ""
-    extremes = [sides[place] for place in sorted({ns.index(min(ns)), ns.index(max(ns))})]
-    places = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())
-    where = f" ({places[0]})" if places else ""
+    extremes = [sides[index] for index in sorted({ns.index(min(ns)), ns.index(max(ns))})]
+    locations = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())
+    where = f" ({locations[0]})" if locations else ""
     values = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
     return f"the time of this call{where} differs most, {values}: {printable(text, _MAX_STATEMENT_CHARS)}"
 

@@ -105,10 +105,10 @@ def _read_windows(data: list[Any]) -> Sequence[Window]:
     kind = WindowStats if is_schema_1 else Window
 
     def each() -> Iterator[Window]:
-        for place, stored in enumerate(data):
-            window = checked(kind, stored, place)
+        for index, stored in enumerate(data):
+            window = checked(kind, stored, index)
             if not 0 <= window.start_ns <= window.end_ns <= _MAX_DURATION_NS:
-                raise InvalidFieldError("has impossible times", place)
+                raise InvalidFieldError("has impossible times", index)
             yield window
 
     if kind is Window:

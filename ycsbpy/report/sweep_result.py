@@ -283,11 +283,11 @@ class SweepResult:
         changes = [] if runs else [each for each in self._changes if each.metric != "tpmc"]
         reasons, scenario_changes = without_effect(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
-        for place, row in enumerate(rows):
+        for index, row in enumerate(rows):
             added = _metric_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
             if reasons or scenario_changes:
                 added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *scenario_changes]))
-            records[place] = empty | records[place] | {name: added[name] for name in added if name not in empty}
+            records[index] = empty | records[index] | {name: added[name] for name in added if name not in empty}
         return records
 
 

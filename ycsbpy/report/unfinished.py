@@ -34,17 +34,17 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["Unfinished", "places_for", "recovered"]
+__all__ = ["Unfinished", "journal_path_prefixes", "recovered"]
 
 _MARK = ".unfinished-"
 
 
 class Unfinished:
-    """The folder that journals one run's partial results. Its path begins with ``place``. Raises ``OSError``."""
+    """The folder that journals one run's partial results. Its path begins with ``prefix``. Raises ``OSError``."""
 
-    def __init__(self, place: Path) -> None:
-        place.parent.mkdir(0o700, parents=True, exist_ok=True)
-        self._folder = Path(tempfile.mkdtemp(prefix=place.name, dir=place.parent))
+    def __init__(self, prefix: Path) -> None:
+        prefix.parent.mkdir(0o700, parents=True, exist_ok=True)
+        self._folder = Path(tempfile.mkdtemp(prefix=prefix.name, dir=prefix.parent))
         self._saved_bytes = 0
         lock = self._fd = os.open(self._folder / "windows", os.O_RDWR | os.O_CREAT, 0o600)
         self._unlock = weakref.finalize(self, os.close, lock)
@@ -79,7 +79,7 @@ class Unfinished:
         shutil.rmtree(self._folder, ignore_errors=True)
 
 
-def places_for(report: str) -> list[Path]:
+def journal_path_prefixes(report: str) -> list[Path]:
     """Return the possible path prefixes of a report's journal, the preferred one first. ``report`` may be empty."""
     spare = state_folder() / "unfinished"
     if not report:
@@ -99,7 +99,7 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
         report_name, _, _ = path.name.rpartition(_MARK)
         folders, path = [path], path.with_name(report_name or "run")
     else:
-        folders = [one for place in places_for(name) for one in _folders_beginning_with(place)]
+        folders = [one for destination in journal_path_prefixes(name) for one in _folders_beginning_with(destination)]
     folders = sorted(
         (one for one in folders if _changed_ns(one / "document")), key=lambda one: _changed_ns(one / "document")
     )
@@ -115,7 +115,7 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
         say(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
         return name
     document, target = _read_saved_run(folder), str(_free_name(path if name else Path("run.json")))
-    write_somewhere(target, lambda place: write_document(document, place))
+    write_somewhere(target, lambda destination: write_document(document, destination))
     shutil.rmtree(folder, ignore_errors=True)
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
     phase = document.phases[-1]
@@ -126,9 +126,9 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     return target
 
 
-def _folders_beginning_with(place: Path) -> list[Path]:
+def _folders_beginning_with(prefix: Path) -> list[Path]:
     with suppress(OSError):
-        return list(place.parent.glob(f"{glob.escape(place.name)}*"))
+        return list(prefix.parent.glob(f"{glob.escape(prefix.name)}*"))
     return []
 
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Lead", "is_too_short", "shown_breakdowns", "shown_findings", "shown_gap", "where_time_went", "why_lines"]
 
-_PLACES = {
+_LATENCY_PART_GROUPS = {
     "waiting in the client": ("client", *IN_CLIENT),
     "in the scenario's own code or sleep": ("scenario",),
     "in the network": ("network",),
@@ -188,7 +188,7 @@ def _name_of(subject: Subject, *, is_one_word: bool) -> str:
     if subject.text == "commit":
         name = "its commit"
     if subject.places:
-        name += f" ({', '.join(sorted(subject.places, key=lambda place: (len(place), place))[:_MAX_SOURCE_LOCATIONS])})"
+        name += f" ({', '.join(sorted(subject.places, key=lambda location: (len(location), location))[:_MAX_SOURCE_LOCATIONS])})"
     return f"{name}, sent {subject.per_operation:,.0f} times" if subject.per_operation >= 2 else name
 
 
@@ -198,17 +198,19 @@ def _sentence(time: Breakdown, rate: str) -> str:
     text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
     if _of(time, _NOT_DIVIDED) >= (1 - _MIN_SHOWN_FRACTION / 2) * time.mean_ns and not time.of("unexplained"):
         return text
-    places = sorted(_PLACES, key=lambda place: -_of(time, _PLACES[place]))[:_MAX_PART_GROUPS_SHOWN]
-    shown = [place for place in places if _of(time, _PLACES[place]) >= _MIN_SHOWN_FRACTION * time.mean_ns]
+    groups = sorted(_LATENCY_PART_GROUPS, key=lambda group: -_of(time, _LATENCY_PART_GROUPS[group]))[
+        :_MAX_PART_GROUPS_SHOWN
+    ]
+    shown = [group for group in groups if _of(time, _LATENCY_PART_GROUPS[group]) >= _MIN_SHOWN_FRACTION * time.mean_ns]
     if time.of("client") > time.service_ns:  # the second-largest part explains why no client is free
-        shown = places[:2]
-    return f"{text}: " + ", ".join(_in_place(time, place) for place in shown or places[:1])
+        shown = groups[:2]
+    return f"{text}: " + ", ".join(_format_part_group(time, group) for group in shown or groups[:1])
 
 
-def _in_place(time: Breakdown, place: str) -> str:
+def _format_part_group(time: Breakdown, group: str) -> str:
     """Format one group of latency parts, as in ``27 ms waiting in the server for locks``."""
-    ns, largest = _of(time, _PLACES[place]), max(_PLACES[place], key=time.of)
-    text = f"{duration(ns)} {'unexplained' if largest == 'rest' and time.of('network') else place}"
+    ns, largest = _of(time, _LATENCY_PART_GROUPS[group]), max(_LATENCY_PART_GROUPS[group], key=time.of)
+    text = f"{duration(ns)} {'unexplained' if largest == 'rest' and time.of('network') else group}"
     if largest not in _AWAITED or time.of(largest) < ns / 2:
         return text
     return f"{text} {_AWAITED[largest]}" if time.of(largest) >= 0.9 * ns else f"{text} (mostly {_AWAITED[largest]})"

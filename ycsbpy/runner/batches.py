@@ -86,8 +86,8 @@ class BatchedWorkload(Workload):
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
         rows, results = self._rows.pop(operation.number), self._results.pop(operation.number, None)
-        for place, row in enumerate(rows):
-            self._workload.completed(phase, row, result if results is None else results[place])
+        for index, row in enumerate(rows):
+            self._workload.completed(phase, row, result if results is None else results[index])
 
     def check(self, operation: Operation, result: Result) -> str:
         results = self._results.get(operation.number)

@@ -102,7 +102,7 @@ class _Clients(ClientLoop):
         by the frame of this function."""
         CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order
-        place = None if order is None else order.place()
+        slot = None if order is None else order.place()
         try:
             with noticing_awaits() if self._phase.tallies else nullcontext() as client:  # only a scenario has tallies
                 if client is not None:
@@ -113,15 +113,15 @@ class _Clients(ClientLoop):
                         if task in self._cancelled_by_others:  # the cancellation ended the native loop
                             self._cancelled_by_others.remove(task)
                             await asyncio.sleep(0)
-                        await self.run(place)
+                        await self.run(slot)
                     except asyncio.CancelledError:  # between two operations
                         if self._phase.stop.reason or not self._survives_cancellation():
                             raise
                     if task not in self._cancelled_by_others:
                         break
         finally:
-            if place is not None:
-                place.leave()
+            if slot is not None:
+                slot.leave()
 
     def _validate_result(self, returned: object) -> Result:
         """Validate a driver's return value whose type is unexpected. Called from the Cython client loop."""

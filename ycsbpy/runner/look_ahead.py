@@ -188,15 +188,15 @@ class LookAhead:
         self._is_over = self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
         return queue.put_block()
 
-    def _count_delay(self, state: PhaseState, place: int, waiting_since_ns: int) -> None:
+    def _count_delay(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
         """Record how long a client waited for the operation at this queue index to be generated."""
         schedule, deadline_ns = state.dispenser.schedule, state.dispenser.deadline_ns
-        due_ns = 0 if schedule is None else schedule.due_ns(self._number_at(place))
+        due_ns = 0 if schedule is None else schedule.due_ns(self._number_at(index))
         now_ns = state.clock.now_ns()
         self._watch.late_ns += max(0, min(now_ns, deadline_ns or now_ns) - max(waiting_since_ns, due_ns))
 
-    def _number_at(self, place: int) -> int:
-        return self._plan.shard.numbers(place, 1)[0]
+    def _number_at(self, index: int) -> int:
+        return self._plan.shard.numbers(index, 1)[0]
 
     # -- after the engine has ended
 

@@ -126,8 +126,8 @@ class PhaseState:
 
 
 def _counts_of(tally: Tally) -> CallCounts:
-    places = getattr(tally.statements, "places", {})
-    statements = {text: _frozen(each, places.get(text, ())) for text, each in tally.statements.items() if each.count}
+    locations = getattr(tally.statements, "call_sites", {})
+    statements = {text: _frozen(each, locations.get(text, ())) for text, each in tally.statements.items() if each.count}
     key_calls = {name: _frozen(each, each.places) for name, each in tally.key_calls.items() if each.count}
     if key_calls.keys() == {"commit"}:  # an SQL commit, already counted among the statements
         key_calls = {}
@@ -144,8 +144,8 @@ def _sums_of(tally: Tally) -> dict[str, Any]:
     return sums
 
 
-def _frozen(counts: Any, places: Iterable[str]) -> StatementCounts:
-    return StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns, tuple(sorted(places)))
+def _frozen(counts: Any, locations: Iterable[str]) -> StatementCounts:
+    return StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns, tuple(sorted(locations)))
 
 
 class ResultChecker:

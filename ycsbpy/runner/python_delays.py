@@ -117,12 +117,12 @@ class DelayWatch:
     def _look(self, thread: int) -> None:
         last_ns, last_begun = time.monotonic_ns(), -1
         while not self._over.wait(_LOOK_S):
-            place = _users_line(sys._current_frames().get(thread))  # noqa: SLF001  documented
+            location = _users_line(sys._current_frames().get(thread))  # noqa: SLF001  documented
             now_ns, begun = time.monotonic_ns(), self._begun()
-            if place:
-                self._blocked_ns[place] += now_ns - last_ns
+            if location:
+                self._blocked_ns[location] += now_ns - last_ns
                 self._stalled_ns += (now_ns - last_ns) * (begun == last_begun)
-            last_ns, last_begun = now_ns, begun if place else -1
+            last_ns, last_begun = now_ns, begun if location else -1
 
 
 class ThreadsWatch:

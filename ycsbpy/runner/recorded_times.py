@@ -44,8 +44,8 @@ class RecordedTimes:
 
     def due_ns(self, number: int) -> int:
         """Return when an operation is due, relative to the start of the phase."""
-        turns, place = divmod(number, self._count)
-        return turns * self._length + self._offset_ns(self._seconds[place])
+        turns, index = divmod(number, self._count)
+        return turns * self._length + self._offset_ns(self._seconds[index])
 
     def due_before(self, offset_ns: int) -> int:
         """Count the operations that are due before ``offset_ns``."""

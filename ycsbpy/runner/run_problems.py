@@ -247,8 +247,8 @@ def failed_operations(
     rejected = rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
     text += rejected
     if raised := next(filter(_is_in_scenario, errors), None):  # do not suggest allowing a script error
-        if (place := printable(raised.example, _MAX_EXCEPTION_CHARS)) not in text:
-            text += f"; also {place}"
+        if (location := printable(raised.example, _MAX_EXCEPTION_CHARS)) not in text:
+            text += f"; also {location}"
     elif not rejected or plan.phase != Phase.LOAD:
         text += f"; --allow-errors sets how many may fail (now {plan.allowed_errors})"
     return make_problem(kind, text, RunError.exit_code)
@@ -267,8 +267,8 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     """
     same_errors: dict[tuple[str, str], list[ErrorCount]] = {}
     for error in errors:
-        place = error.example.partition(": ")[0] if _is_in_scenario(error) else ""
-        same_errors.setdefault((error.error, place), []).append(error)
+        location = error.example.partition(": ")[0] if _is_in_scenario(error) else ""
+        same_errors.setdefault((error.error, location), []).append(error)
     if not same_errors:
         return None
     return max(same_errors.values(), key=lambda same: sum(error.count for error in same))[0]

@@ -115,7 +115,7 @@ class _ThreadClient:
     def __init__(self, phase: PhaseState, workload: Workload) -> None:
         self.phase = phase
         self.workload = workload
-        self._place = None if workload.key_order is None else workload.key_order.place()
+        self._key_order_slot = None if workload.key_order is None else workload.key_order.place()
         self._in_flight: list[_Call] = []
         """The call in flight, if any. Whoever pops it, this thread or ``give_up``, records its result."""
 
@@ -128,9 +128,9 @@ class _ThreadClient:
         except BaseException as raised_here:  # noqa: BLE001  run_threads raises it
             error = raised_here
         finally:
-            if self._place is not None:
+            if self._key_order_slot is not None:
                 with shared.lock:
-                    self._place.leave()
+                    self._key_order_slot.leave()
         shared.delays.thread_ends()
         shared.ended(error)
 
@@ -155,9 +155,9 @@ class _ThreadClient:
                 number = None if shared.broken else dispenser.take()
                 if number is None:
                     return
-                if self._place is not None:
-                    self._place.take(operation := workload.draw(number_of, number))
-            if self._place is None:
+                if self._key_order_slot is not None:
+                    self._key_order_slot.take(operation := workload.draw(number_of, number))
+            if self._key_order_slot is None:
                 operation = workload.draw(number_of, number)
             intended = 0
             if dispenser.schedule is not None:
@@ -169,8 +169,8 @@ class _ThreadClient:
                     workload.completed(number_of, operation, NOT_STARTED)
                     continue
                 self._wait(shared, begins)
-            if self._place is not None and self._place.must_wait:
-                self._place.block(shared.stopped)
+            if self._key_order_slot is not None and self._key_order_slot.must_wait:
+                self._key_order_slot.block(shared.stopped)
             start = now_ns()
             with shared.lock:
                 begins = dispenser.begin(start)

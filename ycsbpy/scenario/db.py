@@ -212,9 +212,9 @@ class Db(DbCalls):
 
     # -- called by the native part
 
-    def _record_call_site(self, places: set[str], count: int) -> bool:
+    def _record_call_site(self, locations: set[str], count: int) -> bool:
         """Record the source location of a key-value call. Return whether to record the next call of this kind too."""
-        record_call_site(places)
+        record_call_site(locations)
         return count < PLACED_CALLS
 
     def _refuse_sql(self) -> NotSupportedError:

@@ -184,8 +184,8 @@ class Scenario:
     def _seed_of(self, step: Step, seed: int) -> int:
         """Return a step's random seed. Each load step gets a different one, so that equal record numbers yield
         different values."""
-        place = self.load_steps.index(step) if step in self.load_steps else 0
-        return (seed + place * _SEED_STRIDE) % 2**64 if place else seed
+        index = self.load_steps.index(step) if step in self.load_steps else 0
+        return (seed + index * _SEED_STRIDE) % 2**64 if index else seed
 
     @property
     def _resets(self) -> list[Step]:

@@ -59,7 +59,7 @@ def dry_run_lines(
     loaded = _simulate_load(dry_run, config, records, is_for_run="run" in commands)
     for part, operations in loaded:
         wanted = _FIRST_OPERATIONS if "load" in commands else 0
-        shown += [(one, part) for place, one in enumerate(operations) if place < wanted or one.result.outcome]
+        shown += [(one, part) for index, one in enumerate(operations) if index < wanted or one.result.outcome]
     in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
     if "run" in commands and any(one.written for one in in_memory):
         planned = len(records) - int(config.has_after_load)
@@ -156,8 +156,8 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
         if call.name == "rollback" and operation.needs_server:  # a real server might not have caused it
             continue
         options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
-        for place, line in enumerate(_call_lines(call)):
-            if place == 0:
+        for index, line in enumerate(_call_lines(call)):
+            if index == 0:
                 yield f"  {call.name:11} {line}".rstrip() + options
             else:
                 yield f"{'':14}{line}"

@@ -109,9 +109,9 @@ class LoadConfig(ConfigWithWorkload):
     def continues_load(self) -> bool:
         return set_by_resume(self, "insertstart")
 
-    def _place_in_load(self, number: int) -> str:
+    def _format_load_position(self, number: int) -> str:
         if not self.has_order:
-            return super()._place_in_load(number)
+            return super()._format_load_position(number)
         for step, numbers in self.numbered_steps():
             if number in numbers:
                 index = number - numbers.start

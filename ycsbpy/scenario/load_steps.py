@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.definition import MAX_STEP_RECORDS
-from ycsbpy.scenario.script import place_of
+from ycsbpy.scenario.script import source_location_of
 from ycsbpy.scenario.steps import call_plain
 
 if TYPE_CHECKING:
@@ -50,6 +50,6 @@ def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
         return step.count
     count = call_plain(step.count, scenario, config)
     if not isinstance(count, Integral) or not 0 <= int(count) <= MAX_STEP_RECORDS:
-        place = place_of(step.count.function)
-        raise UsageError(f"{place}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")
+        location = source_location_of(step.count.function)
+        raise UsageError(f"{location}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")
     return int(count)

@@ -151,8 +151,8 @@ def _modules_from(folders: Collection[str]) -> dict[str, ModuleType]:
         if (spec.origin or "").endswith(tuple(EXTENSION_SUFFIXES)):
             compiled.add(name.partition(".")[0])
         elif "." not in name and (spec.has_location or spec.submodule_search_locations):
-            places = spec.submodule_search_locations or [spec.origin]
-            if any(Path(place).parent.resolve() in wanted for place in places):
+            locations = spec.submodule_search_locations or [spec.origin]
+            if any(Path(location).parent.resolve() in wanted for location in locations):
                 packages.add(name)
     packages -= compiled
     return {name: module for name, module in modules.items() if module and name.partition(".")[0] in packages}

@@ -23,7 +23,7 @@ from ycsbpy.scenario.own_modules import OwnModules
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["Script", "check_no_script_is_loading", "file_of", "located", "place_of", "scenario_in"]
+__all__ = ["Script", "check_no_script_is_loading", "file_of", "located", "scenario_in", "source_location_of"]
 
 _MAX_SCRIPT_BYTES = 16 << 20
 
@@ -137,7 +137,7 @@ def file_of(function: Function) -> str:
     return code.co_filename if code else ""
 
 
-def place_of(function: Function) -> str:
+def source_location_of(function: Function) -> str:
     """Return where a function is defined, such as ``files.py:12``."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)

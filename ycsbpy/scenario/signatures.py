@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import find_property
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.script import place_of
+from ycsbpy.scenario.script import source_location_of
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario, Step
@@ -39,7 +39,7 @@ def check_signature(step: Step, scenario: Scenario) -> None:
             names = dict.fromkeys([*roles, *further, *(each.name for each in step.arguments)])
             function = getattr(step.function, "__name__", step.name)
             raise UsageError(
-                f"{place_of(step.function)}: {step.name}: {argument.name} stands in the place of {role}; "
+                f"{source_location_of(step.function)}: {step.name}: {argument.name} stands in the place of {role}; "
                 f"write async def {function}({', '.join(names)})"
             )
 

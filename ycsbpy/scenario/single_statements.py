@@ -49,7 +49,7 @@ def single_statements(
         name=step.name,
         kind=kind,
         draw=_RecordingDb(function, source).draw,
-        place=empty.places.pop(),
+        source_location=empty.locations.pop(),
         events_without_rows=empty.events,
         failure_without_rows=failure,
         max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else RETRIES,
@@ -61,12 +61,12 @@ class _EmptyDb:
 
     def __init__(self) -> None:
         self.statements = 0
-        self.places: set[str] = set()
+        self.locations: set[str] = set()
         self.events: Counter[str] = Counter()
 
     async def sql(self, *_call: object) -> Rows:
         self.statements += 1
-        record_call_site(self.places)
+        record_call_site(self.locations)
         return Rows()
 
     def count(self, event: str) -> None:

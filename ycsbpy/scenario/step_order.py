@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.workload.key_order import KeyOrder, Place
+from ycsbpy.workload.key_order import KeyOrder, KeyOrderSlot
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -30,9 +30,9 @@ class StepOrder(KeyOrder):
         self._ended = {kind: asyncio.Event() for kind in operations}
         self._has_clients = asyncio.Event()
 
-    def place(self) -> Place:
+    def place(self) -> KeyOrderSlot:
         self._has_clients.set()
-        return _PlaceInSteps(self)
+        return _StepOrderSlot(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
         """Record that an operation of a load step has finished or will never start."""
@@ -57,7 +57,7 @@ class StepOrder(KeyOrder):
             event.set()
 
 
-class _PlaceInSteps(Place):
+class _StepOrderSlot(KeyOrderSlot):
     def __init__(self, order: StepOrder) -> None:
         super().__init__(order)
         self._opened = order.opened

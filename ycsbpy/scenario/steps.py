@@ -22,7 +22,7 @@ from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, e
 from ycsbpy.scenario.definition import checked_tables
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
 from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
-from ycsbpy.scenario.script import file_of, located, place_of
+from ycsbpy.scenario.script import file_of, located, source_location_of
 from ycsbpy.scenario.settings import CallSettings
 from ycsbpy.scenario.unawaited import unawaited_line
 
@@ -81,7 +81,9 @@ def with_parameters(
         name = argument.name
         if name in scenario.lookups:
             if step not in scenario.operations.values():
-                raise UsageError(f"{place_of(step.function)}: {step.name}: only operations get the result of {name}")
+                raise UsageError(
+                    f"{source_location_of(step.function)}: {step.name}: only operations get the result of {name}"
+                )
             values[name] = (found or {}).get(name)
             continue
         if derived := scenario._derived.get(name):  # noqa: SLF001  ours
@@ -93,7 +95,7 @@ def with_parameters(
             hint = (
                 did_you_mean(name, [*scenario.parameters, "recordcount"]) or f'; declare .parameter("{name}", DEFAULT)'
             )
-            raise UsageError(f"{place_of(step.function)}: {step.name}: there is no parameter {name}{hint}")
+            raise UsageError(f"{source_location_of(step.function)}: {step.name}: there is no parameter {name}{hint}")
         values[name] = config.value(name)
         if name == "threadcount" and ALL_CLIENTS.get():
             values[name] = ALL_CLIENTS.get()
@@ -118,7 +120,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     if function is None:
         return scenario.tables
     if not (names := checked_tables(call_plain(function, scenario, config))):
-        raise UsageError(f"{place_of(function.function)}: the function of tables= returns no name")
+        raise UsageError(f"{source_location_of(function.function)}: the function of tables= returns no name")
     return names
 
 
@@ -165,8 +167,8 @@ def exception_text(step: Step, error: BaseException) -> str:
         line = error.line
         if error.is_of_db:
             line = unawaited_line(step.function) or line
-        place = _line_text(*line) if line else place_of(step.function)
-        return f"{place}: in {step.name}, {error}"
+        location = _line_text(*line) if line else source_location_of(step.function)
+        return f"{location}: in {step.name}, {error}"
     if isinstance(error, Rollback):
         return located(error, file_of(step.function), NOTHING_TO_ROLL_BACK)
     if isinstance(error, StatementError) and error.line is not None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Crossing", "CrossingRange", "StepCounts"]
 
-_SLOPES = [0.3 * 500 ** (place / 17) for place in range(18)]
+_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
 _GRID, _ROUGH_GRID = 0.003, 0.015
 """The spacing of candidate rates, in natural logarithms. The coarse grid locates the range for the fine one."""
 _IMPLAUSIBLE = 12.0
@@ -154,7 +154,7 @@ def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
 
 
 def _grid(start: float, end: float, distance: float) -> list[float]:
-    return [start + distance * place for place in range(math.ceil((end - start) / distance))]
+    return [start + distance * position for position in range(math.ceil((end - start) / distance))]
 
 
 def _blocks(counts: Sequence[int], seconds: int) -> Iterator[int]:
@@ -162,10 +162,10 @@ def _blocks(counts: Sequence[int], seconds: int) -> Iterator[int]:
     return (sum(counts[end - seconds : end]) for end in range(seconds, len(counts) + 1, seconds))
 
 
-def _interpolate(at: float, places: Sequence[float], values: Sequence[float]) -> float:
+def _interpolate(at: float, positions: Sequence[float], values: Sequence[float]) -> float:
     """Interpolate linearly between points in ascending order. Outside their range, return the first or last value."""
-    after = next((index for index, place in enumerate(places) if place >= at), len(places))
-    if after in (0, len(places)):
-        return values[min(after, len(places) - 1)]
-    part = (at - places[after - 1]) / (places[after] - places[after - 1])
+    after = next((index for index, position in enumerate(positions) if position >= at), len(positions))
+    if after in (0, len(positions)):
+        return values[min(after, len(positions) - 1)]
+    part = (at - positions[after - 1]) / (positions[after] - positions[after - 1])
     return values[after - 1] + part * (values[after] - values[after - 1])

@@ -59,7 +59,7 @@ class FailoverWatch:
         """Mark the recent records as suspect, because the database has lost a recent metadata write."""
         self.has_lost_metadata = True
         lately = [range(self._positions[0], self._position() + 1)]
-        self.suspects += Suspects(stalls=lately) if self.servers_lost else Suspects(places=lately)
+        self.suspects += Suspects(stalls=lately) if self.servers_lost else Suspects(interruptions=lately)
 
     def explains_missing_metadata(self) -> bool:
         """Return whether a failover explains why the table's metadata is missing.

@@ -109,8 +109,8 @@ class Holes:
         first, last = self.ranges[0].start, self.ranges[-1][-1]
         count = counted(self.missing, "acknowledged record")
         text = f"{count} is gone" if self.missing == 1 else f"{count} are gone"
-        place = f"number {first:,}" if first == last else f"between the numbers {first:,} and {last:,}"
-        return f"{text} ({place})" if self.is_exact else f"at least {text} ({place})"
+        span = f"number {first:,}" if first == last else f"between the numbers {first:,} and {last:,}"
+        return f"{text} ({span})" if self.is_exact else f"at least {text} ({span})"
 
 
 class HoleSearch:
@@ -131,22 +131,22 @@ class HoleSearch:
 
     async def find_all(self, suspects: Suspects) -> Holes:
         """Find and count the missing records around each suspect range, and around each probe that finds no record."""
-        places = [self._records.ranks(place) for place in suspects.places]
-        places += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
+        spans = [self._records.ranks(span) for span in suspects.interruptions]
+        spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
         read_until = 0
-        for place in joined(places):
-            await self._read_from(place.start, -1, limit=read_until, at_least=0)
-            if place.stop + self._stretch > read_until:
-                start = max(place.start, read_until)
-                read_until = await self._read_from(start, 1, limit=len(self._records), at_least=place.stop - start)
+        for span in joined(spans):
+            await self._read_from(span.start, -1, limit=read_until, at_least=0)
+            if span.stop + self._stretch > read_until:
+                start = max(span.start, read_until)
+                read_until = await self._read_from(start, 1, limit=len(self._records), at_least=span.stop - start)
         return self.holes
 
     async def finds_any(self, suspects: Suspects) -> bool:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
         if await self._missing_ranks(self._probes(suspects)):
             return True
-        places = map(self._records.ranks, suspects.places)
-        for around in joined(range(one.start - self._stretch, one.stop + self._stretch) for one in places):
+        spans = map(self._records.ranks, suspects.interruptions)
+        for around in joined(range(one.start - self._stretch, one.stop + self._stretch) for one in spans):
             for start in range(around.start, around.stop, _AT_ONCE):
                 if await self._missing_ranks(range(start, min(around.stop, start + _AT_ONCE))):
                     return True
@@ -156,8 +156,8 @@ class HoleSearch:
         """Return the ranks of the records to spot-check, where a loss is possible but unlikely."""
         records = self._records
         ranks = _spread(range(len(records)), SAMPLE)
-        for place in map(records.ranks, suspects.places):
-            ranks.update(place.start - distance * self._stretch for distance in _FURTHER_BACK)
+        for span in map(records.ranks, suspects.interruptions):
+            ranks.update(span.start - distance * self._stretch for distance in _FURTHER_BACK)
         for stall in map(records.ranks, suspects.stalls):
             ranks.update(range(stall.start - _BEFORE_A_SIGN, stall.start), _spread(stall, _WITHIN_A_STALL))
         for after_gap in records.first_ranks[1:-1][:_MAX_PROBED_GAPS]:

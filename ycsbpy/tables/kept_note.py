@@ -49,14 +49,14 @@ class KeptObjectStore:
 
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
         schema, dot, _ = table.rpartition(".")  # metadata is stored in the table's schema
-        self._place = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
+        self._metadata_table = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
         self._catalog, self._scenario, self._may_write = catalog, scenario, may_write
         self._entries: Kept | None = None
 
     async def read(self) -> Kept:
         """Read the kept objects and their reasons. Raises ``NotSupportedError`` for a newer version."""
         if self._entries is None:
-            self._entries = self._parse((await self._catalog.notes(self._place)).get(_NAME, ""))
+            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_NAME, ""))
         return dict(self._entries)
 
     def _parse(self, text: str) -> Kept:
@@ -70,7 +70,9 @@ class KeptObjectStore:
     async def write(self, entries: Kept) -> None:
         if self._may_write and entries != await self.read():
             if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
-                await self._catalog.write_note(self._place, _NAME, json.dumps({**FORMAT.marker, "objects": objects}))
+                await self._catalog.write_note(
+                    self._metadata_table, _NAME, json.dumps({**FORMAT.marker, "objects": objects})
+                )
             else:
-                await self._catalog.delete_note(self._place, _NAME)
+                await self._catalog.delete_note(self._metadata_table, _NAME)
         self._entries = dict(entries)

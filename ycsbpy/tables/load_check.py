@@ -164,7 +164,7 @@ class LoadCheck:
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not numbers_its_records(self._job.workload) and not self._checkpointer.has_log:
             first = self._checkpointer.part.record_at(0)
-            if all(place.stop <= first + 1 for place in self._checkpointer.failover_watch.suspects.places):
+            if all(span.stop <= first + 1 for span in self._checkpointer.failover_watch.suspects.interruptions):
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
             return make_problem(

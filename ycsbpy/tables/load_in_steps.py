@@ -134,12 +134,12 @@ def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
     steps, number = _stored_steps(table), first_missing(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
-    place = "before the end of after_load"
+    location = "before the end of after_load"
     with suppress(TypeError, ValueError):  # the checkpoint is corrupt
         for name, count in steps:
             if number < count:
                 position = f"at record {number:,} of {count:,} of" if number else "in"
-                place = f"{position} the step {printable(str(name))}"
+                location = f"{position} the step {printable(str(name))}"
                 break
             number -= count
-    return f"the load is unfinished: it has stopped {place}; load --resume continues it"
+    return f"the load is unfinished: it has stopped {location}; load --resume continues it"

@@ -53,13 +53,13 @@ class Part(NamedTuple):
 
     def record_at(self, offset: int) -> int:
         """Convert an offset within this shard to a record number. Shards take batches round-robin."""
-        turn, place = divmod(offset, self.batch)
-        return self.first + (turn * self.shards + self.shard) * self.batch + place
+        turn, index = divmod(offset, self.batch)
+        return self.first + (turn * self.shards + self.shard) * self.batch + index
 
     def offset_of(self, record: int) -> int:
         """Convert a record number to an offset within this shard, rounding up for another shard's record."""
-        turn, place = divmod(record - self.record_at(0), self.shards * self.batch)
-        return turn * self.batch + min(place, self.batch)
+        turn, index = divmod(record - self.record_at(0), self.shards * self.batch)
+        return turn * self.batch + min(index, self.batch)
 
     def name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
         """Return the name of this part's checkpoint entry: a hash of its range, shard and record format.

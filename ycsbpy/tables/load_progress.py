@@ -124,7 +124,9 @@ class Checkpointer(NullObserver):
         failover_watch = self.failover_watch
         if not self.needs_quiet or not (failover_watch.servers_lost or failover_watch.has_lost_metadata):
             return False
-        return bool(self.earlier) or any(place.stop > self.part.first + 1 for place in failover_watch.suspects.places)
+        return bool(self.earlier) or any(
+            span.stop > self.part.first + 1 for span in failover_watch.suspects.interruptions
+        )
 
     async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Store the manifest and the first checkpoint, and delete outdated metadata."""
@@ -144,7 +146,7 @@ class Checkpointer(NullObserver):
             outdated += [name for name, each in parts.items() if each is None or DROPPING in outdated]
             parts = {name: each for name, each in parts.items() if name not in outdated}
         if self.needs_quiet and not self.earlier:  # this load rewrites the suspect records of earlier loads
-            outdated += [name for name in parts if name != self._name and stored_suspects(table, [name]).places]
+            outdated += [name for name in parts if name != self._name and stored_suspects(table, [name]).interruptions]
         if new.is_scenario and await self._is_shared(old, new):
             new = replace(new, is_shared=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")

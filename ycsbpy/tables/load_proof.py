@@ -68,7 +68,7 @@ async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, star
     """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
     parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
     log = await table.load_log()
-    was_disturbed = any(place.stop > own.first + 1 for place in stored_suspects(table, parts).places)
+    was_disturbed = any(span.stop > own.first + 1 for span in stored_suspects(table, parts).interruptions)
     if was_disturbed and (log is None or await why_log_proves_nothing(table)):
         start = own.first  # version 0.4.0 kept the progress of such a load
     if log is not None:

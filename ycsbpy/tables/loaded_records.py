@@ -136,7 +136,7 @@ async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, t
     if job.existing_data or is_cache(job.config) or deletes(job.workload):
         return
     names = [name for name, part in stored_parts(table, job.config).items() if part is not None]
-    suspects = [place.start for place in stored_suspects(table, names).places if place.start in records]
+    suspects = [span.start for span in stored_suspects(table, names).interruptions if span.start in records]
     with suppress(NotSupportedError):  # the workload does not number its records
         if not all(await exist(driver, job.workload, suspects)):
             text = f"the database has lost records of {table} during its load; load --resume writes them"

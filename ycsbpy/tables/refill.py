@@ -76,8 +76,8 @@ async def plan_refill(
 
 def _load_of(config: Config, part: Part, records: range, lowest: int) -> Config:
     """Return the configuration of a load that writes this shard's part of ``records``, and nothing below ``lowest``."""
-    batches, place = divmod(records.start - part.first, part.batch)
-    start, shard = records.start - place, Shard((part.shard - batches) % part.shards, part.shards)
+    batches, index = divmod(records.start - part.first, part.batch)
+    start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)
     if part.shards == 1 or start < lowest:
         start, shard = records.start, WHOLE
     for name, value in {"insertstart": start, "insertcount": records.stop - start, "shard": shard}.items():

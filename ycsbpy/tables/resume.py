@@ -151,9 +151,9 @@ async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Co
     own, workload = Part.of(config), make_workload(config, 0)
     stretch = stretch_of(RunSettings.from_config(config, "load"))
     if not numbers_its_records(workload):  # no lookups, so rewrite the records before a lost connection
-        places = stored_suspects(table, stored_parts(table, config)).before(start).places
-        places = [place for place in places if place.stop > own.first]
-        return _turn_of(own, places[0].start - stretch) if places else start
+        spans = stored_suspects(table, stored_parts(table, config)).before(start).interruptions
+        spans = [span for span in spans if span.stop > own.first]
+        return _turn_of(own, spans[0].start - stretch) if spans else start
     if not can_find_holes(config, workload) or (start < own.end and workload.strict_data is None):
         return start
     records = Acknowledged(own, await kept_records(driver, table, workload, range(own.first, start)))

@@ -52,10 +52,10 @@ class ScenarioDrop:
         doomed = self._by_kind([*await self._key_table(), *state.ours], state.created.objects)
         if self._calls_before_drop(state):
             doomed.append("whatever before_drop removes")
-        place = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
+        location = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
         if database := await self._own.database_name():
-            place = f"the database {printable(database)} of {place}"
-        lines = [f"From {place}, this deletes:", *map(_WRAPPER.fill, doomed or ["only the scenario's metadata"])]
+            location = f"the database {printable(database)} of {location}"
+        lines = [f"From {location}, this deletes:", *map(_WRAPPER.fill, doomed or ["only the scenario's metadata"])]
         if staying := await self._staying(state, kept):
             lines += ["It keeps:", *map(_WRAPPER.fill, staying)]
         return "\n".join([*lines, "Delete?"])

@@ -32,17 +32,19 @@ def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
 class Suspects:
     """The ranges of record numbers in which a load may have lost records."""
 
-    places: Sequence[range] = ()
+    interruptions: Sequence[range] = ()
     """The ranges at which a connection broke, a server changed its role, a load ended, or a loss was found."""
     stalls: Sequence[range] = ()
     """The ranges at which operations stalled. This rarely means a restart, but behind a proxy it may be the only
     sign."""
 
     def __bool__(self) -> bool:
-        return bool(self.places or self.stalls)
+        return bool(self.interruptions or self.stalls)
 
     def __add__(self, other: Suspects) -> Suspects:
-        return Suspects(joined([*self.places, *other.places]), joined([*self.stalls, *other.stalls], gap=-1))
+        return Suspects(
+            joined([*self.interruptions, *other.interruptions]), joined([*self.stalls, *other.stalls], gap=-1)
+        )
 
     @classmethod
     def at(cls, *records: int) -> Suspects:
@@ -55,7 +57,7 @@ class Suspects:
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
 
-        return Suspects(cut(self.places), cut(self.stalls))
+        return Suspects(cut(self.interruptions), cut(self.stalls))
 
     @classmethod
     def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> Suspects:
@@ -66,7 +68,7 @@ class Suspects:
             return cls()
 
     def to_checkpoint(self) -> dict[str, list[list[int]]]:
-        members = {"suspect": self.places, "stalls": self.stalls}
+        members = {"suspect": self.interruptions, "stalls": self.stalls}
         return {
             name: [[one.start, one.stop] for one in _joined_to_fit(ranges)]
             for name, ranges in members.items()

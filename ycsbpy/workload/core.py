@@ -146,7 +146,7 @@ class CoreWorkload(Workload):
         return [self.key(number) for number in range(first, first + count, max(1, count // _SAMPLE_KEYS))]
 
     def load_bytes(self) -> int:
-        columns = {name: place for place, name in enumerate(self.settings.fieldnames)}
+        columns = {name: index for index, name in enumerate(self.settings.fieldnames)}
         count, size, rows = self.settings.insertcount, 0, 0
         while rows < min(count, _SAMPLE_ROWS) and size < _SAMPLE_BYTES:
             row = self._draw(Phase.LOAD, rows)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["KeyOrder", "Place"]
+__all__ = ["KeyOrder", "KeyOrderSlot"]
 
 _READS = frozenset((OpKind.READ, OpKind.SCAN))
 _LOOK_EVERY_S = 0.1
@@ -43,12 +43,12 @@ class KeyOrder:
         self.waits = 0
         """The number of operations that had to wait for an earlier operation on the same key."""
 
-    def place(self) -> Place:
+    def place(self) -> KeyOrderSlot:
         """Create the handle through which one client joins the per-key queues."""
-        return Place(self)
+        return KeyOrderSlot(self)
 
 
-class Place:
+class KeyOrderSlot:
     """One client's position in the per-key queues. Threads must call ``take`` and ``leave`` under a shared lock."""
 
     def __init__(self, order: KeyOrder) -> None:

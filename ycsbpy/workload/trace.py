@@ -153,7 +153,7 @@ class ReplayWorkload(Workload):
         if size is not None:
             return {self._fields[0]: self._value(number, size)}
         first = number * len(self._fields)
-        return {name: self._value(place, self._field_length) for place, name in enumerate(self._fields, first)}
+        return {name: self._value(index, self._field_length) for index, name in enumerate(self._fields, first)}
 
     def _value(self, number: int, size: int) -> bytes:
         start = (number + self._ycsbpy_value_seed) * _STRIDE % _NOISE_BYTES
@@ -184,4 +184,4 @@ class TraceWorkload(ReplayWorkload):
     def times(self) -> list[float]:
         """The recorded time of each operation in seconds; empty if the trace has no timestamps."""
         times = self._store.times()
-        return [] if times[0] is None else [times[place] for place in range(self._count)]
+        return [] if times[0] is None else [times[index] for index in range(self._count)]

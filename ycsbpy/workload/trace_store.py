@@ -83,7 +83,7 @@ class TraceStore:
         """Spread operations with whole-second timestamps evenly within their second. The trace must be sorted."""
         recorded, self._times = self._times, Rows(self._file)
         seconds = ((second, sum(1 for _ in operations)) for second, operations in groupby(recorded))
-        self._times.extend(second + place / count for second, count in seconds for place in range(count))
+        self._times.extend(second + index / count for second, count in seconds for index in range(count))
         recorded.clear()
 
     def operations(self) -> Rows:
@@ -177,22 +177,22 @@ class Rows:
     def __len__(self) -> int:
         return self._count
 
-    def __getitem__(self, place: int) -> Any:
+    def __getitem__(self, index: int) -> Any:
         first, block = self._in_memory
-        if not 0 <= place - first < len(block):
-            first, block = self._in_memory = self._block_with(place)
-        return block[place - first]
+        if not 0 <= index - first < len(block):
+            first, block = self._in_memory = self._block_with(index)
+        return block[index - first]
 
     def __iter__(self) -> Iterator[Any]:
-        place = 0
-        while place < self._count:
-            _, block = self._block_with(place)
+        index = 0
+        while index < self._count:
+            _, block = self._block_with(index)
             yield from block
-            place += len(block)
+            index += len(block)
 
-    def _block_with(self, place: int) -> tuple[int, Sequence[Any]]:
+    def _block_with(self, index: int) -> tuple[int, Sequence[Any]]:
         selection = f"SELECT first, block FROM {self._table} WHERE first <= ? ORDER BY first DESC LIMIT 1"  # noqa: S608
-        [(first, data)] = self._file.query(selection, place)
+        [(first, data)] = self._file.query(selection, index)
         return first, marshal.loads(data)  # noqa: S302  this process has written them
 
 

@@ -99,11 +99,11 @@ class AcknowledgedCounterOf {
     [[nodiscard]] bool fits(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
     void mark(std::uint64_t word, std::uint64_t bits) noexcept {
-        std::atomic<std::uint64_t>& place = _ring[word % kWords];
+        std::atomic<std::uint64_t>& slot = _ring[word % kWords];
         if (ends_are_ones(word)) {
-            place.fetch_or(bits);
+            slot.fetch_or(bits);
         } else {
-            place.fetch_and(~bits);
+            slot.fetch_and(~bits);
         }
     }
 
@@ -136,8 +136,8 @@ class AcknowledgedCounterOf {
             mark(word, bit_of(offset));
             return;
         }
-        const auto [place, is_new] = _spill.try_emplace(word, 0);
-        place->second |= bit_of(offset);
+        const auto [slot, is_new] = _spill.try_emplace(word, 0);
+        slot->second |= bit_of(offset);
         if (is_new) {
             _spilled_words.fetch_add(1);
         }

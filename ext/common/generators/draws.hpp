@@ -75,9 +75,9 @@ class Draws {
         static constexpr char kCharacters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
         static constexpr std::uint64_t kBase = sizeof kCharacters - 1;
         std::uint64_t fraction = 0;
-        for (std::size_t place = 0; place < length; ++place) {
-            fraction = place % 8 == 0 ? _rng.next() : fraction * kBase;
-            out[place] = kCharacters[below(fraction, kBase)];
+        for (std::size_t index = 0; index < length; ++index) {
+            fraction = index % 8 == 0 ? _rng.next() : fraction * kBase;
+            out[index] = kCharacters[below(fraction, kBase)];
         }
     }
 

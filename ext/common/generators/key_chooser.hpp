@@ -22,8 +22,8 @@ class KeyChooser {
   public:
     explicit KeyChooser(const WorkloadSpec& spec) noexcept
         : _distribution(spec.requestdistribution),
-          _places(spec),
-          _hashed(_places.count()),
+          _slots(spec),
+          _hashed(_slots.count()),
           _loaded(spec.insertcount),
           _hot(hot_records(spec)),
           _hot_share(spec.hotspotopnfraction),
@@ -106,15 +106,15 @@ class KeyChooser {
 
     /// Choose a record by sampling a rank from YCSB's Zipfian distribution and hashing it to a slot.
     [[nodiscard]] std::uint64_t scrambled(SplitMix64& rng, LiveKeys::Range live) noexcept {
-        fit_places(live);
+        resize_slots(live);
         return until_live(live, [&] { return _hashed.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
     /// Choose a record by sampling a rank from the exact Zipf distribution. No two ranks share a slot.
     [[nodiscard]] std::uint64_t scattered(SplitMix64& rng, LiveKeys::Range live) noexcept {
-        fit_places(live);
+        resize_slots(live);
         return until_live(live, [&] {
-            const std::uint64_t rank = _exact_zipf.rank(rng, _places.count()) - 1;
+            const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
             return rank < permuted_ranks() ? _permuted.of(rank) : rank;
         });
     }
@@ -122,28 +122,28 @@ class KeyChooser {
     /// The number of popularity ranks that are shuffled. With a custom exponent, the top ranks are kept for the loaded
     /// records: a steep distribution would lose its shape if they went to records that are not inserted yet.
     [[nodiscard]] std::uint64_t permuted_ranks() const noexcept {
-        return _exact_zipf.exponent() == kTheta ? _places.count() : std::max<std::uint64_t>(1, _loaded);
+        return _exact_zipf.exponent() == kTheta ? _slots.count() : std::max<std::uint64_t>(1, _loaded);
     }
 
-    void fit_places(LiveKeys::Range live) noexcept {
-        if (_places.fit(live.size())) [[unlikely]] {
-            _hashed = Modulo(_places.count());
+    void resize_slots(LiveKeys::Range live) noexcept {
+        if (_slots.fit(live.size())) [[unlikely]] {
+            _hashed = Modulo(_slots.count());
             _permuted = Permutation(permuted_ranks());
         }
     }
 
     /// Sample slots until one has a live record. After `kTries` attempts, map the last slot to a live record.
-    template <class DrawPlace>
-    [[nodiscard]] std::uint64_t until_live(LiveKeys::Range live, DrawPlace&& draw_place) const noexcept {
-        std::uint64_t place = 0;
+    template <class SampleSlot>
+    [[nodiscard]] std::uint64_t until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
+        std::uint64_t slot = 0;
         for (int tries = 0; tries < kTries; ++tries) {
-            place = draw_place();
-            const std::uint64_t position = _places.position_from(live.front, place);
+            slot = sample_slot();
+            const std::uint64_t position = _slots.position_from(live.front, slot);
             if (position < live.limit) [[likely]] {
                 return position;
             }
         }
-        return live.front + place % live.size();
+        return live.front + slot % live.size();
     }
 
     [[nodiscard]] std::uint64_t hotspot(SplitMix64& rng, LiveKeys::Range range) const noexcept {
@@ -157,7 +157,7 @@ class KeyChooser {
     }
 
     RequestDistribution _distribution;
-    PopularPlaces _places;
+    PopularitySlots _slots;
     Modulo _hashed;
     std::uint64_t _loaded;
     std::uint64_t _hot;

@@ -61,8 +61,8 @@ struct Operation {
 
     /// Whether the operation writes exactly the first `count` fields, in order.
     [[nodiscard]] bool writes_just(std::size_t count) const noexcept {
-        for (std::size_t place = 0; is_given && place < values.size(); ++place) {
-            if (values[place].field != place) {
+        for (std::size_t index = 0; is_given && index < values.size(); ++index) {
+            if (values[index].field != index) {
                 return false;
             }
         }

@@ -14,9 +14,9 @@
 
 namespace ycsbpy {
 
-class PopularPlaces {
+class PopularitySlots {
   public:
-    explicit PopularPlaces(const WorkloadSpec& spec) noexcept
+    explicit PopularitySlots(const WorkloadSpec& spec) noexcept
         : _at_first(std::max<std::uint64_t>(1, spec.insertcount + expected_inserts(spec) + always_free(spec))),
           _count(_at_first) {}
 
@@ -36,11 +36,11 @@ class PopularPlaces {
     }
 
     /// The first record position from `front` on that maps to this slot. Position p maps to slot p modulo `count()`.
-    [[nodiscard]] std::uint64_t position_from(std::uint64_t front, std::uint64_t place) const noexcept {
-        if (place >= front) [[likely]] {
-            return place;
+    [[nodiscard]] std::uint64_t position_from(std::uint64_t front, std::uint64_t slot) const noexcept {
+        if (slot >= front) [[likely]] {
+            return slot;
         }
-        return place + (front - place + _count - 1) / _count * _count;
+        return slot + (front - slot + _count - 1) / _count * _count;
     }
 
   private:

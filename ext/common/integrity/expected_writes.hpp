@@ -57,8 +57,8 @@ class SavedLog {
     [[nodiscard]] std::uint64_t end() const noexcept { return _header.first + _header.records; }
 
     [[nodiscard]] LastWrite last(std::uint64_t record) const noexcept {
-        const std::uint64_t place = record - _header.first;  // too large if the record is before the first one
-        return place < _records.size() ? _records[place] : LastWrite();
+        const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
+        return index < _records.size() ? _records[index] : LastWrite();
     }
     [[nodiscard]] std::span<const OtherWrite> others(std::uint64_t record) const {
         const auto range = std::ranges::equal_range(_others, record, {}, &OtherWrite::record);

@@ -94,10 +94,10 @@ namespace detail {
 }
 
 [[nodiscard]] inline std::uint64_t checksum(std::string_view row, const char* stamp) noexcept {
-    const char* const place = stamp + kStampSize - 8;  // the checksum itself does not count
+    const char* const address = stamp + kStampSize - 8;  // the checksum itself does not count
     Checksum sum;
-    sum.add({row.data(), place});
-    sum.add({place + 8, row.data() + row.size()});
+    sum.add({row.data(), address});
+    sum.add({address + 8, row.data() + row.size()});
     return sum.value();
 }
 
@@ -106,24 +106,24 @@ namespace detail {
 /// Write the stamp into a complete row. The first field must have `kStampSize` bytes or more.
 inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
     const std::string_view whole{row, size};
-    char* const place = row + (detail::stamp_in(whole) - row);
-    bytes::store64(place, stamp.writer);
-    bytes::store64(place + 8, stamp.record);
-    bytes::store64(place + 16, stamp.number);
-    bytes::store64(place + 24, detail::checksum(whole, place));
+    char* const address = row + (detail::stamp_in(whole) - row);
+    bytes::store64(address, stamp.writer);
+    bytes::store64(address + 8, stamp.record);
+    bytes::store64(address + 16, stamp.number);
+    bytes::store64(address + 24, detail::checksum(whole, address));
 }
 
 /// Read a value's integrity stamp. Returns nothing if there is none or the checksum does not match.
 [[nodiscard]] inline std::optional<Stamp> read_stamp(std::string_view value) {
-    const char* place = nullptr;
+    const char* address = nullptr;
     try {
-        place = detail::stamp_in(value);
+        address = detail::stamp_in(value);
     } catch (const std::invalid_argument&) {  // not a row
     }
-    if (place == nullptr || bytes::load64(place + 24) != detail::checksum(value, place)) {
+    if (address == nullptr || bytes::load64(address + 24) != detail::checksum(value, address)) {
         return std::nullopt;
     }
-    return Stamp{bytes::load64(place), bytes::load64(place + 8), bytes::load64(place + 16)};
+    return Stamp{bytes::load64(address), bytes::load64(address + 8), bytes::load64(address + 16)};
 }
 
 }  // namespace ycsbpy::integrity

@@ -73,19 +73,19 @@ class WriteLog {
     /// Add a write that may have taken effect between two times.
     void add(std::uint64_t record, std::uint64_t number, std::int64_t began_ns, std::int64_t ended_ns,
              bool is_acknowledged) {
-        const std::uint64_t place = record - _first;
+        const std::uint64_t index = record - _first;
         const std::uint64_t begin = since_origin(began_ns);
         const std::uint64_t end = std::min(since_origin(ended_ns) + 1, kTimeLimit);
-        Part& part = _parts[place % kParts];
+        Part& part = _parts[index % kParts];
         const std::lock_guard lock(part.mutex);
-        if (part.records.size() <= place / kParts) {
-            part.records.resize(place / kParts + 1);
+        if (part.records.size() <= index / kParts) {
+            part.records.resize(index / kParts + 1);
         }
         if (!is_acknowledged) {
             add_other(part, {record, number, kNeverEnds});
             return;
         }
-        LastWrite& last = part.records[place / kParts];
+        LastWrite& last = part.records[index / kParts];
         if (last.number() == 0 || begin >= last.begin()) {
             if (last.number() != 0 && last.end() >= begin) {
                 add_other(part, {record, last.number(), last.end()});
@@ -113,9 +113,9 @@ class WriteLog {
         std::ofstream file(path, std::ios::binary | std::ios::trunc);
         const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, others.size()};
         file.write(reinterpret_cast<const char*>(&header), sizeof header);
-        for (std::uint64_t place = 0; place != records; ++place) {
-            const std::vector<LastWrite>& part = _parts[place % kParts].records;
-            const LastWrite write = place / kParts < part.size() ? part[place / kParts] : LastWrite();
+        for (std::uint64_t index = 0; index != records; ++index) {
+            const std::vector<LastWrite>& part = _parts[index % kParts].records;
+            const LastWrite write = index / kParts < part.size() ? part[index / kParts] : LastWrite();
             file.write(reinterpret_cast<const char*>(&write), sizeof write);
         }
         file.write(reinterpret_cast<const char*>(others.data()),

@@ -126,8 +126,8 @@ class Schedule {
         if (!_random) {
             return due_ns(number) - due_ns(number - 1);
         }
-        const std::size_t place = number - _first;
-        return place < _due.size() ? _due[place] - (place == 0 ? _part_begin_ns : _due[place - 1]) : 0;
+        const std::size_t position = number - _first;
+        return position < _due.size() ? _due[position] - (position == 0 ? _part_begin_ns : _due[position - 1]) : 0;
     }
 
     /// The planned rate at a moment, in operations per second; 0 after the last stage.
@@ -318,9 +318,9 @@ class Schedule {
     }
 
     /// The time at which this fraction of the current second's planned operations is reached.
-    [[nodiscard]] std::int64_t when(double place) const noexcept {
+    [[nodiscard]] std::int64_t when(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
-        return std::clamp(when_planned(_second_begin + place * _second_size), earliest, earliest + kSecond - 1);
+        return std::clamp(when_planned(_second_begin + position * _second_size), earliest, earliest + kSecond - 1);
     }
 
     [[nodiscard]] SplitMix64 stream(std::int64_t second, std::uint64_t id) const noexcept {

@@ -22,13 +22,13 @@ class KeyOrder {
 
   public:
     /// An operation's position in the queue of its key.
-    struct Place {
+    struct QueuePosition {
         std::uint64_t key = 0;
         Turn* turn = nullptr;  ///< null: in no queue
     };
 
     /// Queue the next operation.
-    [[nodiscard]] Place join(std::uint64_t key, bool reads) {
+    [[nodiscard]] QueuePosition join(std::uint64_t key, bool reads) {
         std::list<Turn>& turns = _turns[key];
         if (turns.empty() || !reads || !turns.back().reads) {
             turns.push_back({.reads = reads, .has_begun = turns.empty()});
@@ -37,20 +37,20 @@ class KeyOrder {
         return {key, &turns.back()};
     }
 
-    [[nodiscard]] static bool may_begin(const Place& place) noexcept { return place.turn->has_begun; }
+    [[nodiscard]] static bool may_begin(const QueuePosition& position) noexcept { return position.turn->has_begun; }
 
     /// Register a blocked client, which `leave` wakes when its operation may start.
-    static void wait(const Place& place, const Waiter& waiter) { place.turn->waiters.push_back(waiter); }
+    static void wait(const QueuePosition& position, const Waiter& waiter) { position.turn->waiters.push_back(waiter); }
 
     /// Remove a finished or skipped operation. Calls `wake(waiter)` for each client that this unblocks.
     template <class Wake>
-    void leave(Place& place, Wake&& wake) {
-        Turn* const turn = place.turn;
-        place.turn = nullptr;
+    void leave(QueuePosition& position, Wake&& wake) {
+        Turn* const turn = position.turn;
+        position.turn = nullptr;
         if (turn == nullptr || --turn->operations != 0 || !turn->has_begun) {
             return;
         }
-        const auto found = _turns.find(place.key);
+        const auto found = _turns.find(position.key);
         std::list<Turn>& turns = found->second;
         while (!turns.empty() && turns.front().operations == 0) {
             turns.pop_front();

@@ -129,13 +129,13 @@ class OperationQueue {
     /// One engine thread's handle for taking operations from the queue.
     class Reader {
       public:
-        Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _places(clients) {}
+        Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _positions(clients) {}
 
         /// End the client's last operation, and give it the next one.
         [[nodiscard]] Taken take(PhaseClient& client, std::uint32_t index, OperationHead& head) {
             const std::lock_guard lock(_queue._mutex);
-            ClientPlace& place = _places[index];
-            _queue._order.leave(place.in_order, [this](const Waiter& waiter) {
+            ClientPosition& position = _positions[index];
+            _queue._order.leave(position.in_order, [this](const Waiter& waiter) {
                 waiter.reader->_in_turn.push_back(waiter.client);
                 waiter.reader->wake(waiter.reader != this);
             });
@@ -146,23 +146,23 @@ class OperationQueue {
             head = _queue.read_next(client);
             if (_queue._settings.keeps_key_order) {
                 const bool reads = client.op.kind == OpKind::read || client.op.kind == OpKind::scan;
-                place.in_order = _queue._order.join(client.op.record, reads);
-                place.may_have_to_wait = !Order::may_begin(place.in_order);
+                position.in_order = _queue._order.join(client.op.record, reads);
+                position.may_have_to_wait = !Order::may_begin(position.in_order);
             }
             return Taken::one;
         }
 
         /// Whether an earlier operation on the same key blocks the client. If so, `take_news` returns the client later.
         [[nodiscard]] bool must_wait(std::uint32_t index) {
-            ClientPlace& place = _places[index];
-            if (!std::exchange(place.may_have_to_wait, false)) [[likely]] {
+            ClientPosition& position = _positions[index];
+            if (!std::exchange(position.may_have_to_wait, false)) [[likely]] {
                 return false;
             }
             const std::lock_guard lock(_queue._mutex);
-            if (Order::may_begin(place.in_order)) {
+            if (Order::may_begin(position.in_order)) {
                 return false;
             }
-            Order::wait(place.in_order, {this, index});
+            Order::wait(position.in_order, {this, index});
             ++_queue._key_waits;
             return true;
         }
@@ -183,8 +183,8 @@ class OperationQueue {
       private:
         friend class OperationQueue;
 
-        struct ClientPlace {
-            Order::Place in_order;
+        struct ClientPosition {
+            Order::QueuePosition in_order;
             bool may_have_to_wait = false;
         };
 
@@ -195,7 +195,7 @@ class OperationQueue {
         }
 
         OperationQueue& _queue;
-        std::vector<ClientPlace> _places;
+        std::vector<ClientPosition> _positions;
         std::vector<std::uint32_t> _in_turn;
         bool _is_idle = false;  ///< whether a client waits for the next block
         std::atomic<bool> _has_news{false};

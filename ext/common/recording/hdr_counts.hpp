@@ -130,7 +130,7 @@ class HdrCounts {
         }
         const auto last = std::find_if(counts.rbegin(), counts.rend(), used).base() - 1;
         constexpr std::size_t kTop = hdr::index_of(hdr::kHighest);
-        const auto index = [&](auto place) { return std::min(static_cast<std::size_t>(place - counts.begin()), kTop); };
+        const auto index = [&](auto entry) { return std::min(static_cast<std::size_t>(entry - counts.begin()), kTop); };
         if (min > max || bucket_of(min) != index(first) || bucket_of(max) != index(last)) {
             throw std::invalid_argument("min_ns and max_ns are not in the first and the last bucket that have counts");
         }

@@ -92,11 +92,11 @@ class Recorder {
     }
 
     [[nodiscard]] HdrCounts& histogram(std::size_t cell) {
-        std::unique_ptr<HdrCounts>& place = _cells[cell];
-        if (place == nullptr) [[unlikely]] {
-            place = std::make_unique<HdrCounts>();
+        std::unique_ptr<HdrCounts>& entry = _cells[cell];
+        if (entry == nullptr) [[unlikely]] {
+            entry = std::make_unique<HdrCounts>();
         }
-        return *place;
+        return *entry;
     }
 
     [[nodiscard]] static std::uint64_t elapsed(std::int64_t from, std::int64_t to) noexcept {

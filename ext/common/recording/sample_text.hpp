@@ -112,8 +112,8 @@ class SampleText {
         }
         at = put(at, _second_text);
         auto rest = static_cast<std::uint32_t>(us - second * kMicroseconds);
-        for (int place = 5; place >= 0; --place) {
-            at[place] = static_cast<char>('0' + rest % 10);
+        for (int index = 5; index >= 0; --index) {
+            at[index] = static_cast<char>('0' + rest % 10);
             rest /= 10;
         }
         return at + 6;

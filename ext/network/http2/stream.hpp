@@ -73,7 +73,7 @@ class RecentResets {
 
 class StreamTable {
   public:
-    explicit StreamTable(Role role) : _role(role), _places(16) {}
+    explicit StreamTable(Role role) : _role(role), _buckets(16) {}
 
     [[nodiscard]] std::size_t size() const noexcept { return _size; }
 
@@ -83,9 +83,9 @@ class StreamTable {
 
     /// The slot of an open stream, or `kNone`.
     [[nodiscard]] std::uint32_t find(std::uint32_t id) const noexcept {
-        for (std::size_t place = home(id); _places[place].id != 0; place = (place + 1) & (_places.size() - 1)) {
-            if (_places[place].id == id) [[likely]] {
-                return _places[place].slot;
+        for (std::size_t bucket = home(id); _buckets[bucket].id != 0; bucket = (bucket + 1) & (_buckets.size() - 1)) {
+            if (_buckets[bucket].id == id) [[likely]] {
+                return _buckets[bucket].slot;
             }
         }
         return kNone;
@@ -113,7 +113,7 @@ class StreamTable {
     /// Add a stream and return its slot. Its id must be higher than all previous ids of the same side.
     [[nodiscard]] std::uint32_t add(std::uint32_t id) {
         (is_ours(id) ? _last_own : _last_peer) = id;
-        if (2 * (_size + 1) > _places.size()) {
+        if (2 * (_size + 1) > _buckets.size()) {
             grow();
         }
         std::uint32_t slot;
@@ -148,46 +148,46 @@ class StreamTable {
     [[nodiscard]] std::uint32_t slots() const noexcept { return static_cast<std::uint32_t>(_slots.size()); }
 
   private:
-    struct Place {
+    struct Bucket {
         std::uint32_t id = 0;
         std::uint32_t slot = 0;
     };
 
     [[nodiscard]] std::size_t home(std::uint32_t id) const noexcept {
-        return (id * std::uint32_t{0x9e3779b1}) >> (32 - std::countr_zero(_places.size()));
+        return (id * std::uint32_t{0x9e3779b1}) >> (32 - std::countr_zero(_buckets.size()));
     }
 
     void put(std::uint32_t id, std::uint32_t slot) noexcept {
-        std::size_t place = home(id);
-        while (_places[place].id != 0) {
-            place = (place + 1) & (_places.size() - 1);
+        std::size_t bucket = home(id);
+        while (_buckets[bucket].id != 0) {
+            bucket = (bucket + 1) & (_buckets.size() - 1);
         }
-        _places[place] = {id, slot};
+        _buckets[bucket] = {id, slot};
     }
 
     /// Remove an id and move later entries back to close the gap, so that no tombstones are needed.
     void take_out(std::uint32_t id) noexcept {
-        const std::size_t mask = _places.size() - 1;
+        const std::size_t mask = _buckets.size() - 1;
         std::size_t gap = home(id);
-        while (_places[gap].id != id) {
+        while (_buckets[gap].id != id) {
             gap = (gap + 1) & mask;
         }
-        for (std::size_t place = (gap + 1) & mask; _places[place].id != 0; place = (place + 1) & mask) {
-            const std::size_t wanted = home(_places[place].id);
-            if (((place - wanted) & mask) >= ((place - gap) & mask)) {
-                _places[gap] = _places[place];
-                gap = place;
+        for (std::size_t bucket = (gap + 1) & mask; _buckets[bucket].id != 0; bucket = (bucket + 1) & mask) {
+            const std::size_t wanted = home(_buckets[bucket].id);
+            if (((bucket - wanted) & mask) >= ((bucket - gap) & mask)) {
+                _buckets[gap] = _buckets[bucket];
+                gap = bucket;
             }
         }
-        _places[gap] = {};
+        _buckets[gap] = {};
     }
 
     void grow() {
-        std::vector<Place> old(_places.size() * 2);
-        old.swap(_places);
-        for (const Place& place : old) {
-            if (place.id != 0) {
-                put(place.id, place.slot);
+        std::vector<Bucket> old(_buckets.size() * 2);
+        old.swap(_buckets);
+        for (const Bucket& bucket : old) {
+            if (bucket.id != 0) {
+                put(bucket.id, bucket.slot);
             }
         }
     }
@@ -198,7 +198,7 @@ class StreamTable {
     std::uint32_t _last_peer = 0;
     std::vector<Stream> _slots;
     std::vector<std::uint32_t> _free;
-    std::vector<Place> _places;
+    std::vector<Bucket> _buckets;
     RecentResets _resets_by_us;
     RecentResets _resets_by_peer;
 };

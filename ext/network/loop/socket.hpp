@@ -115,13 +115,13 @@ inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
 }
 
 /// Returns the number of bytes written, 0 if the socket's buffer is full, or `kConnectionLost`.
-[[nodiscard]] inline std::ptrdiff_t write_some(int fd, std::span<iovec> places) noexcept {
+[[nodiscard]] inline std::ptrdiff_t write_some(int fd, std::span<iovec> iovecs) noexcept {
     msghdr message{};
-    message.msg_iov = places.data();
-    message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(places.size());
+    message.msg_iov = iovecs.data();
+    message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(iovecs.size());
     for (;;) {
         // For a single buffer, `send` saves the kernel from copying the msghdr and its iovec array.
-        const auto count = places.size() == 1 ? ::send(fd, places[0].iov_base, places[0].iov_len, kSendFlags)
+        const auto count = iovecs.size() == 1 ? ::send(fd, iovecs[0].iov_base, iovecs[0].iov_len, kSendFlags)
                                               : ::sendmsg(fd, &message, kSendFlags);
         if (count >= 0) {
             return count;

@@ -38,20 +38,20 @@ inline constexpr std::uint32_t kFailed = POLLERR | POLLHUP | POLLNVAL;
 class Poller {
   public:
     void add(int fd, std::uint32_t events, std::uint64_t id) {
-        const auto place = std::ranges::find(_ids, id);
-        if (place == _ids.end()) {
+        const auto entry = std::ranges::find(_ids, id);
+        if (entry == _ids.end()) {
             _ids.push_back(id);
             _sockets.push_back(watched(fd, events));
         } else {
-            _sockets[static_cast<std::size_t>(place - _ids.begin())] = watched(fd, events);
+            _sockets[static_cast<std::size_t>(entry - _ids.begin())] = watched(fd, events);
         }
     }
     void change(int fd, std::uint32_t events, std::uint64_t id) { add(fd, events, id); }
     void remove(int fd) noexcept {
-        const auto place = std::ranges::find(_sockets, fd, &pollfd::fd);
-        if (place != _sockets.end()) {
-            _ids.erase(_ids.begin() + (place - _sockets.begin()));
-            _sockets.erase(place);
+        const auto entry = std::ranges::find(_sockets, fd, &pollfd::fd);
+        if (entry != _sockets.end()) {
+            _ids.erase(_ids.begin() + (entry - _sockets.begin()));
+            _sockets.erase(entry);
         }
     }
 

@@ -228,21 +228,21 @@ class TlsSession {
     /// Encrypt and send data, with the return values of `write_some`. Accepted data may stay buffered; see
     /// `has_unsent`. If the connection breaks after a partial write, this returns the bytes accepted, and the next call
     /// fails.
-    [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> places) {
+    [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> iovecs) {
         std::size_t taken = 0;
         std::size_t at = 0;  // offset in places.front()
         while (push(fd)) {
-            if (places.empty() || has_unsent()) {
+            if (iovecs.empty() || has_unsent()) {
                 return static_cast<std::ptrdiff_t>(taken);
             }
             std::size_t size = 0;
-            while (size < _record.size() && !places.empty()) {  // small pieces share a record
-                const std::size_t part = std::min(places.front().iov_len - at, _record.size() - size);
-                std::memcpy(_record.data() + size, static_cast<const char*>(places.front().iov_base) + at, part);
+            while (size < _record.size() && !iovecs.empty()) {  // small pieces share a record
+                const std::size_t part = std::min(iovecs.front().iov_len - at, _record.size() - size);
+                std::memcpy(_record.data() + size, static_cast<const char*>(iovecs.front().iov_base) + at, part);
                 size += part;
                 at += part;
-                if (at == places.front().iov_len) {
-                    places = places.subspan(1);
+                if (at == iovecs.front().iov_len) {
+                    iovecs = iovecs.subspan(1);
                     at = 0;
                 }
             }
@@ -323,8 +323,8 @@ class TlsSession {
             if (waiting <= 0) {
                 return true;
             }
-            std::array<iovec, 1> place{{{bytes, static_cast<std::size_t>(waiting)}}};
-            const std::ptrdiff_t written = write_some(fd, place);
+            std::array<iovec, 1> entry{{{bytes, static_cast<std::size_t>(waiting)}}};
+            const std::ptrdiff_t written = write_some(fd, entry);
             if (written <= 0) {
                 return written == 0;
             }

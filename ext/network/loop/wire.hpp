@@ -38,8 +38,8 @@ class Wire {
     [[nodiscard]] std::ptrdiff_t read(std::span<std::byte> room) {
         return is_plain() ? read_some(_fd.get(), room) : _tls->read(_fd.get(), room);
     }
-    [[nodiscard]] std::ptrdiff_t write(std::span<iovec> places) {
-        return is_plain() ? write_some(_fd.get(), places) : _tls->write(_fd.get(), places);
+    [[nodiscard]] std::ptrdiff_t write(std::span<iovec> iovecs) {
+        return is_plain() ? write_some(_fd.get(), iovecs) : _tls->write(_fd.get(), iovecs);
     }
 
     /// Whether data accepted by `write` still waits for the socket.

@@ -63,9 +63,9 @@ class Exchange {
         _first = _end = 0;
         _requests.restart(first_method());
         _writes.restart(call.rows.size() == 1 ? Method::put : Method::txn);
-        for (std::uint32_t place = 0; place < call.rows.size(); ++place) {
-            if (!call.rows[place].is_settled && places_with(place).front() == place) {
-                add_request(place);
+        for (std::uint32_t row_index = 0; row_index < call.rows.size(); ++row_index) {
+            if (!call.rows[row_index].is_settled && rows_sharing_request(row_index).front() == row_index) {
+                add_request(row_index);
             }
         }
     }
@@ -109,14 +109,14 @@ class Exchange {
     void on_response(std::string_view response) {
         expect(has_header(response), "a response has no header");
         if (_requests.size() == 1) {
-            return take(_requests.items[0].place, response);
+            return take(_requests.items[0].row_index, response);
         }
         std::size_t count = 0;
         each_response(response, _requests.method, [&](std::string_view) { ++count; });
         expect(has_succeeded(response) && count == _end - _first, "a transaction lacks a response to a request");
         std::size_t at = _first;
         each_response(response, _requests.method,
-                      [&](std::string_view one) { take(_requests.items[at++].place, one); });
+                      [&](std::string_view one) { take(_requests.items[at++].row_index, one); });
     }
 
     /// Apply a server error to the current message's rows. `error` is the gRPC status name followed by `message`.
@@ -135,8 +135,8 @@ class Exchange {
     /// Encoded requests of one method.
     struct Requests {
         struct Item {
-            std::uint32_t place;  ///< index of the request's first row
-            std::size_t end;      ///< end offset in `bodies`
+            std::uint32_t row_index;  ///< index of the request's first row
+            std::size_t end;          ///< end offset in `bodies`
         };
 
         void restart(Method next) noexcept {
@@ -145,7 +145,7 @@ class Exchange {
             items.clear();
         }
         /// Register the request that was just appended to `bodies`.
-        void added(std::uint32_t place) { items.push_back({place, bodies.size()}); }
+        void added(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
             const std::size_t start = at == 0 ? 0 : items[at - 1].end;
@@ -166,16 +166,16 @@ class Exchange {
 
     /// Return the indexes of the rows that share one request, because a transaction may put a key only once. The span
     /// may point to the argument.
-    [[nodiscard]] std::span<const std::uint32_t> places_with(const std::uint32_t& place) const {
+    [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
-            return _call->with_key(_call->rows[place].key);
+            return _call->with_key(_call->rows[row_index].key);
         }
-        return {&place, 1};
+        return {&row_index, 1};
     }
 
     template <class Use>
-    void each_row_with(std::uint32_t place, Use&& use) {
-        for (const std::uint32_t each : places_with(place)) {
+    void each_row_with(std::uint32_t row_index, Use&& use) {
+        for (const std::uint32_t each : rows_sharing_request(row_index)) {
             use(_call->rows[each]);
         }
     }
@@ -184,12 +184,12 @@ class Exchange {
     template <class Use>
     void each_row(Use&& use) {
         for (std::size_t at = _first; at < _end; ++at) {
-            each_row_with(_requests.items[at].place, use);
+            each_row_with(_requests.items[at].row_index, use);
         }
     }
 
-    void add_request(std::uint32_t place) {
-        Row& row = _call->rows[places_with(place).back()];
+    void add_request(std::uint32_t row_index) {
+        Row& row = _call->rows[rows_sharing_request(row_index).back()];
         const std::string_view key = _table.key_of(row);
         std::string& out = _requests.bodies;
         switch (_call->verb) {
@@ -212,29 +212,30 @@ class Exchange {
                 append_delete(out, key);
                 break;
         }
-        _requests.added(place);
+        _requests.added(row_index);
     }
 
-    void take(std::uint32_t place, std::string_view response) {
+    void take(std::uint32_t row_index, std::string_view response) {
         switch (_requests.method) {
             case Method::range:
-                return _call->verb == Verb::scan ? take_scan(_call->rows[place], response) : take_read(place, response);
+                return _call->verb == Verb::scan ? take_scan(_call->rows[row_index], response)
+                                                 : take_read(row_index, response);
             case Method::put:
-                return settle(place, true);
+                return settle(row_index, true);
             case Method::delete_range:
-                return settle(place, has_deleted(response));
+                return settle(row_index, has_deleted(response));
             case Method::txn: {
                 const bool is_missing = has_succeeded(response);
                 std::size_t puts = 0;
                 each_response(response, Method::put, [&](std::string_view) { ++puts; });
                 expect(puts == (is_missing ? 0 : 1), "a transaction lacks the response to its put");
-                return settle(place, !is_missing);
+                return settle(row_index, !is_missing);
             }
         }
     }
 
-    void settle(std::uint32_t place, bool is_done) {
-        each_row_with(place, [&](Row& row) { is_done ? _call->done(row) : _call->missing(row); });
+    void settle(std::uint32_t row_index, bool is_done) {
+        each_row_with(row_index, [&](Row& row) { is_done ? _call->done(row) : _call->missing(row); });
     }
 
     void take_scan(Row& row, std::string_view response) {
@@ -251,8 +252,8 @@ class Exchange {
         return are_records ? _call->done(row) : _call->bad_row(row);
     }
 
-    void take_read(std::uint32_t place, std::string_view response) {
-        const std::string_view key = _table.key_of(_call->rows[place]);
+    void take_read(std::uint32_t row_index, std::string_view response) {
+        const std::string_view key = _table.key_of(_call->rows[row_index]);
         std::string_view stored;
         bool is_found = false;
         each_record(response, [&](std::string_view found, std::string_view value) {
@@ -260,20 +261,20 @@ class Exchange {
             stored = value;
         });
         if (!is_found) {
-            settle(place, false);
+            settle(row_index, false);
         } else if (!_table.json.parse(stored)) {
-            each_row_with(place, [&](Row& row) { _call->bad_row(row); });
+            each_row_with(row_index, [&](Row& row) { _call->bad_row(row); });
         } else if (_call->verb == Verb::update) {
-            add_write(place, key);
+            add_write(row_index, key);
         } else {
-            _call->found(_call->rows[place], [&](std::size_t field) { return _table.json.value(field); });
+            _call->found(_call->rows[row_index], [&](std::size_t field) { return _table.json.value(field); });
         }
     }
 
     /// Queue a put of the parsed record, with the changes of all rows that have its key.
-    void add_write(std::uint32_t place, std::string_view key) {
+    void add_write(std::uint32_t row_index, std::string_view key) {
         std::string_view value;
-        each_row_with(place, [&](const Row& row) {
+        each_row_with(row_index, [&](const Row& row) {
             if (!value.empty()) {
                 static_cast<void>(_table.json.parse(_table.copy.assign(value)));
             }
@@ -284,7 +285,7 @@ class Exchange {
         } else {
             append_put_unless_missing(_writes.bodies, key, value);
         }
-        _writes.added(place);
+        _writes.added(row_index);
     }
 
     Table& _table;

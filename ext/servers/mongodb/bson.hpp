@@ -144,15 +144,17 @@ class Writer {
         _out.little_endian(0, 4);
         return _out.size() - 4;
     }
-    void set_length(std::size_t place) { servers::Output::set_little_endian(_out.at(place), _out.size() - place, 4); }
+    void set_length(std::size_t position) {
+        servers::Output::set_little_endian(_out.at(position), _out.size() - position, 4);
+    }
 
     [[nodiscard]] std::size_t open(std::string_view name, Type type = Type::document) {
         head(type, name);
         return begin();
     }
-    void close(std::size_t place) {
+    void close(std::size_t position) {
         _out.byte(0);
-        set_length(place);
+        set_length(position);
     }
 
     void text(std::string_view name, std::string_view value) {

@@ -28,9 +28,9 @@ class Session final : public servers::Session {
     void begin(Call& call) override {
         _call = &call;
         _records.clear();
-        for (std::uint32_t place = 0; place < call.rows.size(); ++place) {
-            if (call.with_key(call.rows[place].key).front() == place) {
-                _records.push_back(place);
+        for (std::uint32_t position = 0; position < call.rows.size(); ++position) {
+            if (call.with_key(call.rows[position].key).front() == position) {
+                _records.push_back(position);
             }
         }
         _written = 0;
@@ -80,9 +80,9 @@ class Session final : public servers::Session {
     template <class Work>
     void each_row(Records records, Work work) {
         for (const std::uint32_t record : records) {
-            for (const std::uint32_t place : _call->with_key(_call->rows[record].key)) {
-                if (!_call->rows[place].is_settled) {
-                    work(_call->rows[place]);
+            for (const std::uint32_t position : _call->with_key(_call->rows[record].key)) {
+                if (!_call->rows[position].is_settled) {
+                    work(_call->rows[position]);
                 }
             }
         }

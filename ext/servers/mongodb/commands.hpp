@@ -173,15 +173,15 @@ class Commands {
     }
 
     void with_id(std::string_view name, std::string_view key) {
-        const std::size_t place = _bson.open(name);
+        const std::size_t position = _bson.open(name);
         _bson.text("_id", key);
-        _bson.close(place);
+        _bson.close(position);
     }
 
     void only(std::string_view name, std::string_view field) {
-        const std::size_t place = _bson.open(name);
+        const std::size_t position = _bson.open(name);
         _bson.int32(field, 1);
-        _bson.close(place);
+        _bson.close(position);
     }
 
     /// Write a projection of all fields that any row reads.
@@ -189,7 +189,7 @@ class Commands {
         if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
         }
-        const std::size_t place = _bson.open("projection");
+        const std::size_t position = _bson.open("projection");
         _projected.clear();
         for (const Row& row : call.rows) {
             for (const std::uint32_t field : row.op->fields_to_read()) {
@@ -199,18 +199,18 @@ class Commands {
                 }
             }
         }
-        _bson.close(place);
+        _bson.close(position);
     }
 
     /// Collect the values to write for a key. Commands are unordered, so duplicates are resolved here: the last insert
     /// wins, and updates are merged.
     void collect_values(Write kind, Call& call, std::string_view key) {
         _values.clear();
-        for (const std::uint32_t place : call.with_key(key)) {
+        for (const std::uint32_t position : call.with_key(key)) {
             if (kind != Write::update) {
                 _values.clear();
             }
-            const Row& row = call.rows[place];
+            const Row& row = call.rows[position];
             const std::size_t earlier = _values.size();
             for (const ValuePlan& plan : row.op->values) {
                 std::size_t at = 0;
@@ -241,13 +241,13 @@ class Commands {
     }
 
     void values_in(std::string_view name, const Call& call) {
-        const std::size_t place = _bson.open(name);
+        const std::size_t position = _bson.open(name);
         values(call);
-        _bson.close(place);
+        _bson.close(position);
     }
 
     void statement(Write kind, const Call& call, std::string_view key) {
-        const std::size_t place = _bson.begin();
+        const std::size_t position = _bson.begin();
         switch (kind) {
             case Write::insert:
                 _bson.text("_id", key);
@@ -270,7 +270,7 @@ class Commands {
                 _bson.int32("limit", 1);
                 break;
         }
-        _bson.close(place);
+        _bson.close(position);
     }
 
     const std::vector<std::string>& _fields;

@@ -230,8 +230,8 @@ class HashSession final : public Session {
         if (call.rows.data() + call.settled() >= &row) {
             return false;
         }
-        return std::ranges::any_of(call.with_key(row.key), [&](std::uint32_t place) {
-            const Row& other = call.rows[place];
+        return std::ranges::any_of(call.with_key(row.key), [&](std::uint32_t row_index) {
+            const Row& other = call.rows[row_index];
             return &other < &row && !other.is_settled && other.op->values[0].field == row.op->values[0].field;
         });
     }

@@ -46,7 +46,7 @@ class OwnReplies {
         if (_bytes > max_bytes) {
             throw std::overflow_error("a result is too large");
         }
-        place_in_arrays();
+        track_nesting();
         return true;
     }
 
@@ -80,7 +80,7 @@ class OwnReplies {
         return true;
     }
 
-    void place_in_arrays() {
+    void track_nesting() {
         depth = _missing.size();
         if (depth != 0) {
             --_missing.back();

@@ -75,15 +75,15 @@ class StringSession final : public Session {
     /// Apply the updates of all rows with this key in order, each on top of the previous one.
     void change(Call& call, std::string_view key, std::string_view stored) {
         std::string last;
-        const auto places = call.with_key(key);
-        for (const std::uint32_t place : places) {
-            Row& row = call.rows[place];
+        const auto row_indexes = call.with_key(key);
+        for (const std::uint32_t row_index : row_indexes) {
+            Row& row = call.rows[row_index];
             if (Reply::is_nil(stored)) {
                 call.missing(row);
             } else if (_json.parse(stored)) {
                 const std::string_view record = _json.changed(call, row);
                 set({&call, &row, Step::update}, record);
-                if (place != places.back()) {
+                if (row_index != row_indexes.back()) {
                     stored = last = record;
                 }
             } else {
@@ -101,8 +101,8 @@ class StringSession final : public Session {
         if (sent.step != Step::check) {
             return sent.call->refused({sent.row, 1}, code, message);
         }
-        for (const std::uint32_t place : sent.call->with_key(sent.row->key)) {
-            sent.call->refused({&sent.call->rows[place], 1}, code, message);
+        for (const std::uint32_t row_index : sent.call->with_key(sent.row->key)) {
+            sent.call->refused({&sent.call->rows[row_index], 1}, code, message);
         }
     }
 

@@ -150,8 +150,8 @@ class SqlSession : public servers::Session {
                 _call->found(_part.front(), value_of);
             }
         } else {
-            for (const std::uint32_t place : _call->with_key(_columns.back().value_or(""))) {
-                if (Row& row = _call->rows[place]; !row.is_settled && &row <= &_part.back()) {
+            for (const std::uint32_t index : _call->with_key(_columns.back().value_or(""))) {
+                if (Row& row = _call->rows[index]; !row.is_settled && &row <= &_part.back()) {
                     _call->found(row, value_of);
                 }
             }
@@ -170,14 +170,14 @@ class SqlSession : public servers::Session {
             found = is_scan() ? _rows : 0;  // rows that a read found are finished already
         }
         // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.
-        for (std::size_t place = 0; place < _part.size(); ++place) {
-            if (_part[place].is_settled) {
+        for (std::size_t index = 0; index < _part.size(); ++index) {
+            if (_part[index].is_settled) {
                 continue;
             }
-            if (_part.size() - place <= found) {
-                _call->done(_part[place]);
+            if (_part.size() - index <= found) {
+                _call->done(_part[index]);
             } else {
-                _call->missing(_part[place]);
+                _call->missing(_part[index]);
             }
         }
         next_part();

@@ -77,7 +77,7 @@ class Output : public http2::Buffer {
   public:
     /// Append `count` bytes for the caller to fill. The pointer is valid until the next append.
     [[nodiscard]] char* room(std::size_t count) { return reinterpret_cast<char*>(extend(count)); }
-    [[nodiscard]] char* at(std::size_t place) noexcept { return reinterpret_cast<char*>(data()) + place; }
+    [[nodiscard]] char* at(std::size_t position) noexcept { return reinterpret_cast<char*>(data()) + position; }
 
     void bytes(std::string_view some) { append(http2::as_bytes(some)); }
     void byte(std::uint64_t value) { *room(1) = static_cast<char>(value); }
@@ -89,14 +89,14 @@ class Output : public http2::Buffer {
     void little_endian(std::uint64_t value, std::size_t size) { set_little_endian(room(size), value, size); }
     void big_endian(std::uint64_t value, std::size_t size) { set_big_endian(room(size), value, size); }
 
-    static void set_little_endian(char* place, std::uint64_t value, std::size_t size) noexcept {
+    static void set_little_endian(char* position, std::uint64_t value, std::size_t size) noexcept {
         for (std::size_t i = 0; i < size; ++i) {
-            place[i] = static_cast<char>(value >> (8 * i));
+            position[i] = static_cast<char>(value >> (8 * i));
         }
     }
-    static void set_big_endian(char* place, std::uint64_t value, std::size_t size) noexcept {
+    static void set_big_endian(char* position, std::uint64_t value, std::size_t size) noexcept {
         for (std::size_t i = 0; i < size; ++i) {
-            place[i] = static_cast<char>(value >> (8 * (size - 1 - i)));
+            position[i] = static_cast<char>(value >> (8 * (size - 1 - i)));
         }
     }
 };

@@ -47,7 +47,7 @@ class Call {
             _by_key.resize(rows.size());
             std::iota(_by_key.begin(), _by_key.end(), 0U);
             if (rows.size() > 1) {
-                std::ranges::stable_sort(_by_key, {}, [this](std::uint32_t place) { return rows[place].key; });
+                std::ranges::stable_sort(_by_key, {}, [this](std::uint32_t index) { return rows[index].key; });
             }
         }
         return _by_key;
@@ -55,7 +55,7 @@ class Call {
 
     /// Return the indexes of the rows with this key.
     [[nodiscard]] std::span<const std::uint32_t> with_key(std::string_view key) {
-        const auto key_at = [this](std::uint32_t place) { return rows[place].key; };
+        const auto key_at = [this](std::uint32_t index) { return rows[index].key; };
         // Clang 14 cannot compile the result of equal_range.
         return {std::ranges::lower_bound(by_key(), key, {}, key_at),
                 std::ranges::upper_bound(by_key(), key, {}, key_at)};

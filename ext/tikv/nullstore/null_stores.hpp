@@ -115,18 +115,18 @@ class NullStores {
                 _free.push_back(_sessions.size());
                 _sessions.emplace_back();
             }
-            const std::size_t place = _free.back();
+            const std::size_t index = _free.back();
             _free.pop_back();
-            _reactor.add(fd.get(), loop::kReadable, place + _listeners.size());
-            _sessions[place] = {
+            _reactor.add(fd.get(), loop::kReadable, index + _listeners.size());
+            _sessions[index] = {
                 std::make_unique<Session>(std::move(fd), _responses, _counts, _drop_after, _delays, _times), false};
             ++_counts.connections;
         }
     }
 
-    void serve(std::size_t place) {
-        if (_sessions[place].session != nullptr) {
-            went_on(place, _sessions[place].session->serve(_room));
+    void serve(std::size_t index) {
+        if (_sessions[index].session != nullptr) {
+            went_on(index, _sessions[index].session->serve(_room));
         }
     }
 
@@ -147,20 +147,20 @@ class NullStores {
         }
     }
 
-    void went_on(std::size_t place, bool alive) {
-        auto& [session, watches_write] = _sessions[place];
+    void went_on(std::size_t index, bool alive) {
+        auto& [session, watches_write] = _sessions[index];
         if (!alive) {
             _reactor.remove(session->fd());
             session.reset();
-            _free.push_back(place);
+            _free.push_back(index);
         } else if (session->wants_write() != watches_write) {
             watches_write = session->wants_write();
             _reactor.change(session->fd(), loop::kReadable | (watches_write ? loop::kWritable : 0U),
-                            place + _listeners.size());
+                            index + _listeners.size());
         }
     }
 
-    struct Place {
+    struct SessionSlot {
         std::unique_ptr<Session> session;
         bool watches_write = false;
     };
@@ -173,7 +173,7 @@ class NullStores {
     loop::Waker _waker;
     loop::Reactor _reactor;
     std::vector<loop::Fd> _listeners;
-    std::vector<Place> _sessions;
+    std::vector<SessionSlot> _sessions;
     std::vector<std::size_t> _free;
     std::mutex _mutex;
     Counts _counts;

@@ -243,17 +243,17 @@ class Session {
 
     [[nodiscard]] bool write() {
         _wants_write = false;
-        std::array<iovec, 64> places;
+        std::array<iovec, 64> iovecs;
         for (;;) {
-            const std::size_t count = _http2.gather(places);
+            const std::size_t count = _http2.gather(iovecs);
             if (count == 0) {
                 return true;
             }
             std::size_t all = 0;
             for (std::size_t i = 0; i < count; ++i) {
-                all += places[i].iov_len;
+                all += iovecs[i].iov_len;
             }
-            const auto written = loop::write_some(_fd.get(), std::span(places).first(count));
+            const auto written = loop::write_some(_fd.get(), std::span(iovecs).first(count));
             const std::size_t done = written > 0 ? static_cast<std::size_t>(written) : 0;
             _counts.bytes_out += done;
             _http2.wrote(done);

@@ -73,17 +73,17 @@ template <class Keys>
     if (below == heads.size() || heads[below] != head) [[likely]] {
         return below;
     }
-    auto place = below;
+    auto index = below;
     auto behind = static_cast<std::size_t>(std::ranges::upper_bound(heads.subspan(below), head) - heads.begin());
-    while (place != behind) {
-        const std::size_t middle = place + (behind - place) / 2;
+    while (index != behind) {
+        const std::size_t middle = index + (behind - index) / 2;
         if (keys.key_at(middle) <= key) {
-            place = middle + 1;
+            index = middle + 1;
         } else {
             behind = middle;
         }
     }
-    return place;
+    return index;
 }
 
 }  // namespace ycsbpy::tikv

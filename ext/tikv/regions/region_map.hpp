@@ -119,13 +119,13 @@ class RegionLeaf {
     [[nodiscard]] std::string_view start() const noexcept { return _regions.front().start(); }
 
     /// Index of the last Region that starts at or before the key. The key must not be less than `start()`.
-    [[nodiscard]] std::size_t place_of(std::string_view key) const {
+    [[nodiscard]] std::size_t index_of(std::string_view key) const {
         return count_up_to(key, _common, std::span(_heads).first(_regions.size() - 1), *this);
     }
     /// The start key of Region `i + 1`.
     [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _regions[i + 1].start(); }
 
-    /// Prefetch the data that `place_of` reads.
+    /// Prefetch the data that `index_of` reads.
     void prefetch() const noexcept {
         __builtin_prefetch(this);
         for (std::size_t i = 0; i < kMaxRegions; i += 64 / sizeof _heads[0]) {
@@ -181,24 +181,24 @@ class RegionSnapshot {
         if (_leaves.empty()) {
             return gap;
         }
-        const std::size_t place = leaf_of(key);
-        const RegionLeaf& leaf = *_leaves[place];
-        const std::size_t count = count_in(place, key);
+        const std::size_t position = leaf_of(key);
+        const RegionLeaf& leaf = *_leaves[position];
+        const std::size_t count = count_in(position, key);
         if (count != 0) {
             gap.start = leaf.regions()[count - 1].end();
         }
         if (count != leaf.regions().size()) {
             gap.end = leaf.regions()[count].start();
-        } else if (place + 1 != _leaves.size()) {
-            gap.end = key_at(place);
+        } else if (position + 1 != _leaves.size()) {
+            gap.end = key_at(position);
         }
         return gap;
     }
 
     /// The address of a store; null if it is unknown.
     [[nodiscard]] const std::string* address(std::uint64_t store_id) const {
-        const auto place = _addresses->find(store_id);
-        return place == _addresses->end() || place->second.empty() ? nullptr : &place->second;
+        const auto position = _addresses->find(store_id);
+        return position == _addresses->end() || position->second.empty() ? nullptr : &position->second;
     }
 
     /// Whether the Region of a key and the address of its leader are known.
@@ -239,19 +239,19 @@ class RegionSnapshot {
 
     /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_of(key)`.
     [[nodiscard]] std::size_t count_in(std::size_t leaf, std::string_view key) const {
-        return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->place_of(key) + 1;
+        return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->index_of(key) + 1;
     }
 
     [[gnu::flatten]] void find_group(std::span<const std::string_view> keys,
                                      std::span<const CachedRegion*> regions) const {
-        std::array<std::size_t, kGroup> places;
+        std::array<std::size_t, kGroup> leaf_indexes;
         for (std::size_t i = 0; i != keys.size(); ++i) {
-            places[i] = leaf_of(keys[i]);
-            _leaves[places[i]]->prefetch();
+            leaf_indexes[i] = leaf_of(keys[i]);
+            _leaves[leaf_indexes[i]]->prefetch();
         }
         for (std::size_t i = 0; i != keys.size(); ++i) {
-            if (const std::size_t count = count_in(places[i], keys[i]); count != 0) {
-                regions[i] = &_leaves[places[i]]->regions()[count - 1];
+            if (const std::size_t count = count_in(leaf_indexes[i], keys[i]); count != 0) {
+                regions[i] = &_leaves[leaf_indexes[i]]->regions()[count - 1];
                 __builtin_prefetch(regions[i]);
             }
         }
@@ -302,8 +302,8 @@ class RegionMap {
     /// this revision.
     bool set_leader(std::string_view key, std::uint64_t revision, const kvproto::Peer& leader) {
         std::string text;
-        return edit(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t place) {
-            CachedRegion& region = regions[place];
+        return edit(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
+            CachedRegion& region = regions[position];
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
             text.append(region.start()).append(region.end()).append(context).append(region.packed_replicas());
             region.context_size = static_cast<std::uint16_t>(context.size());
@@ -315,9 +315,9 @@ class RegionMap {
 
     /// Remove the Region that holds a key, if the cached Region still has this revision.
     bool forget(std::string_view key, std::uint64_t revision) {
-        return edit(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t place) {
-            _forgotten.push_back({std::string(regions[place].start()), std::string(regions[place].end())});
-            regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(place));
+        return edit(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
+            _forgotten.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
+            regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(position));
         });
     }
 

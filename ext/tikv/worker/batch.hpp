@@ -65,9 +65,9 @@ class FoundValues {
 
     /// Return a key's value, or null if the key does not exist.
     [[nodiscard]] const std::string_view* find(std::string_view key) const {
-        const auto place = std::lower_bound(_pairs.begin(), _pairs.end(), key,
+        const auto found = std::lower_bound(_pairs.begin(), _pairs.end(), key,
                                             [](const auto& pair, std::string_view k) { return pair.first < k; });
-        return place == _pairs.end() || place->first != key ? nullptr : &place->second;
+        return found == _pairs.end() || found->first != key ? nullptr : &found->second;
     }
 
   private:

@@ -33,7 +33,9 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     const auto row = [&](std::size_t i) -> const CallRow& { return call.room[client.is_part() ? client.rows[i] : 0]; };
     const auto key = [&](std::size_t i) { return kvproto::SplitKey{row(i).key, {}}; };
     const auto size = [&](std::size_t i) { return row(i).value.size(); };
-    const auto value = [&](std::size_t i, char* place) { return std::ranges::copy(row(i).value, place).out; };
+    const auto value = [&](std::size_t i, char* destination) {
+        return std::ranges::copy(row(i).value, destination).out;
+    };
     const bool is_read = client.stage == Stage::read;
     if (call.kind == CallKind::scan) {
         commands::raw_scan(out, context, origin_of(call), page_of(call), call.bound, options,

@@ -65,15 +65,15 @@ class CommandWriter {
         }
     }
 
-    /// Write the new value of a client's row into the buffer that `place_for(size)` returns.
-    template <class PlaceFor>
-    void write_value(const Client& client, PlaceFor&& place_for) const {
+    /// Write the new value of a client's row into the buffer that `reserve(size)` returns.
+    template <class Reserve>
+    void write_value(const Client& client, Reserve&& reserve) const {
         if (_source.spec().writes_blindly(client.op.kind)) {
-            write_row(client.op, client.key, place_for(OperationSource::row_size(client.op)));
+            write_row(client.op, client.key, reserve(OperationSource::row_size(client.op)));
             return;
         }
         const RowUpdate update(client.row, _layout, client.op.values, client.op.given);
-        write_changed(update, client.op, client.key, place_for(update.size()));
+        write_changed(update, client.op, client.key, reserve(update.size()));
     }
 
     /// Call `write(value_size, write_value)` with functions for the new values of a part's rows. `write_value(i, out)`
@@ -83,7 +83,7 @@ class CommandWriter {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
         if (_source.spec().writes_blindly(part.op.kind)) {
             write([&](std::size_t i) { return OperationSource::row_size(row(i).op); },
-                  [&](std::size_t i, char* place) { return write_row(row(i).op, row(i).key, place); });
+                  [&](std::size_t i, char* destination) { return write_row(row(i).op, row(i).key, destination); });
             return;
         }
         std::vector<RowUpdate> changed;
@@ -92,7 +92,9 @@ class CommandWriter {
             changed.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.given);
         }
         write([&](std::size_t i) { return changed[i].size(); },
-              [&](std::size_t i, char* place) { return write_changed(changed[i], row(i).op, row(i).key, place); });
+              [&](std::size_t i, char* destination) {
+                  return write_changed(changed[i], row(i).op, row(i).key, destination);
+              });
     }
 
     /// The new content of a row after its update is applied.
@@ -119,8 +121,9 @@ class CommandWriter {
     }
 
     char* write_changed(const RowUpdate& update, const Operation& op, std::string_view key, char* out) const {
-        update.write(out,
-                     [&](const ValuePlan& plan, char* place) { return _source.write_value(op, plan, key, place); });
+        update.write(out, [&](const ValuePlan& plan, char* destination) {
+            return _source.write_value(op, plan, key, destination);
+        });
         stamp(op, out, out + update.size());
         return out + update.size();
     }

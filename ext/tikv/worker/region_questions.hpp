@@ -55,9 +55,9 @@ class PdQueryQueue {
     /// Stop querying PD about a store, because the store sent data at `received_ns`.
     void store_responded(std::uint64_t store_id, std::int64_t received_ns) {
         const std::lock_guard lock(_mutex);
-        const auto place = _stores.find(store_id);
-        if (place != _stores.end() && received_ns > place->second.wanted_until_ns - kSuspectNs) {
-            place->second.wanted_until_ns = 0;
+        const auto found = _stores.find(store_id);
+        if (found != _stores.end() && received_ns > found->second.wanted_until_ns - kSuspectNs) {
+            found->second.wanted_until_ns = 0;
         }
     }
 
@@ -84,15 +84,15 @@ class PdQueryQueue {
             _pd_leader.rest(now, _chance.next());
         }
         for (const tikv::KeyRange& range : wanted.ranges) {
-            if (const auto place = _ranges.find(range.start); place != _ranges.end()) {
-                place->second.rest(now, _chance.next());
+            if (const auto found = _ranges.find(range.start); found != _ranges.end()) {
+                found->second.rest(now, _chance.next());
             }
         }
         for (const std::uint64_t store_id : wanted.stores) {
-            if (const auto place = _stores.find(store_id); place != _stores.end()) {
-                place->second.rest(now, _chance.next());
-                if (now < place->second.wanted_until_ns) {
-                    place->second.want(now);
+            if (const auto found = _stores.find(store_id); found != _stores.end()) {
+                found->second.rest(now, _chance.next());
+                if (now < found->second.wanted_until_ns) {
+                    found->second.want(now);
                 }
             }
         }

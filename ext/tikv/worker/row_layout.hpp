@@ -23,7 +23,7 @@ namespace ycsbpy::engine {
 class RowLayout {
   public:
     /// The location of a field in its row.
-    struct Place {
+    struct FieldLocation {
         std::int64_t column;
         std::size_t begin;
         std::size_t end;
@@ -39,16 +39,16 @@ class RowLayout {
     }
 
     /// Find a column's location. Returns null if the row lacks it, or if the columns are not in ascending order.
-    [[nodiscard]] const Place* find_in_order(std::int64_t column) const noexcept {
+    [[nodiscard]] const FieldLocation* find_in_order(std::int64_t column) const noexcept {
         if (!_is_in_order) {
             return nullptr;
         }
         const auto usual = static_cast<std::size_t>(column);
-        if (usual < _places.size() && _places[usual].column == column) {
-            return &_places[usual];
+        if (usual < _locations.size() && _locations[usual].column == column) {
+            return &_locations[usual];
         }
-        const auto found = std::ranges::find(_places, column, &Place::column);
-        return found == _places.end() ? nullptr : &*found;
+        const auto found = std::ranges::find(_locations, column, &FieldLocation::column);
+        return found == _locations.end() ? nullptr : &*found;
     }
 
   private:
@@ -60,37 +60,37 @@ class RowLayout {
             return false;
         }
         std::uint64_t differences = 0;
-        for (const Place& place : _places) {
-            differences |= (bytes::load64(row.data() + place.begin) & place.header_mask) ^ place.header;
+        for (const FieldLocation& location : _locations) {
+            differences |= (bytes::load64(row.data() + location.begin) & location.header_mask) ^ location.header;
         }
         return differences == 0;
     }
 
     [[gnu::flatten]] void decode(std::string_view row) {
         _size = kNoSize;
-        _places.clear();
+        _locations.clear();
         _is_in_order = true;
         row::Reader reader(as_row(row));
         bool is_comparable = !reader.done();
         for (std::int64_t last_column = -1; !reader.done();) {
             const std::size_t begin = reader.position();
             const row::Field field = reader.next();
-            Place place{field.column, begin, reader.position(), 0, 0};
-            const std::size_t header_size = place.end - begin - field.value.size();
+            FieldLocation location{field.column, begin, reader.position(), 0, 0};
+            const std::size_t header_size = location.end - begin - field.value.size();
             if (header_size < kWord && begin + kWord <= row.size()) {
-                place.header_mask = (std::uint64_t{1} << 8 * header_size) - 1;
-                place.header = bytes::load64(row.data() + begin) & place.header_mask;
+                location.header_mask = (std::uint64_t{1} << 8 * header_size) - 1;
+                location.header = bytes::load64(row.data() + begin) & location.header_mask;
             } else {
                 is_comparable = false;
             }
-            _places.push_back(place);
+            _locations.push_back(location);
             _is_in_order = _is_in_order && field.column > last_column;
             last_column = field.column;
         }
         _size = is_comparable ? row.size() : kNoSize;
     }
 
-    std::vector<Place> _places;
+    std::vector<FieldLocation> _locations;
     std::size_t _size = kNoSize;  ///< size of the last row; `kNoSize` if its layout cannot be reused
     bool _is_in_order = false;
 };

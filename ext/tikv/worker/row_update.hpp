@@ -68,13 +68,13 @@ class RowUpdate {
     /// columns are in order and the field exists.
     [[nodiscard]] bool cut_at(std::string_view row, RowLayout& layout, const ValuePlan& change) {
         layout.read(row);
-        const RowLayout::Place* const place = layout.find_in_order(change.field);
-        if (place == nullptr) {
+        const RowLayout::FieldLocation* const location = layout.find_in_order(change.field);
+        if (location == nullptr) {
             return false;
         }
-        _before = row.substr(0, place->begin);
+        _before = row.substr(0, location->begin);
         _only = &change;
-        _after = row.substr(place->end);
+        _after = row.substr(location->end);
         _size = _before.size() + row::header_size(change.field, change.length) + change.length + _after.size();
         return true;
     }
@@ -110,10 +110,10 @@ class RowUpdate {
                 continue;
             }
             const auto column = static_cast<std::int64_t>(change.field);
-            const auto place =
+            const auto location =
                 std::find_if(_parts.begin(), _parts.end(), [&](const Part& p) { return p.column == column; });
-            if (place != _parts.end()) {
-                place->change = &change;
+            if (location != _parts.end()) {
+                location->change = &change;
             } else {
                 _parts.push_back({column, {}, &change});
             }

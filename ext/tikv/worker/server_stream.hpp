@@ -116,9 +116,9 @@ class ServerStream {
             return;
         }
         _wants_write = false;
-        std::array<iovec, 64> places;
+        std::array<iovec, 64> iovecs;
         for (;;) {
-            const std::size_t count = _http2.wants_write() ? _http2.gather(places) : 0;
+            const std::size_t count = _http2.wants_write() ? _http2.gather(iovecs) : 0;
             if (count == 0) {
                 if (_wire.has_unsent() && _wire.write({}) == loop::kConnectionLost) {
                     lose("connection_lost", _wire.problem("the connection was reset"));
@@ -128,9 +128,9 @@ class ServerStream {
             }
             std::size_t all = 0;
             for (std::size_t i = 0; i < count; ++i) {
-                all += places[i].iov_len;
+                all += iovecs[i].iov_len;
             }
-            const auto written = _wire.write(std::span(places).first(count));
+            const auto written = _wire.write(std::span(iovecs).first(count));
             _http2.wrote(written > 0 ? static_cast<std::size_t>(written) : 0);
             if (written == loop::kConnectionLost) {
                 lose("connection_lost", _wire.problem("the connection was reset"));

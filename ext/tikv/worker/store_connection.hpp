@@ -67,10 +67,10 @@ class StoreConnection final : public ServerStream {
             slot = _free_slots.back();
             _free_slots.pop_back();
         }
-        Slot& place = _slots[slot];
-        place.client = client;
-        place.batch = _open->number;
-        _open->ids.push_back(std::uint64_t{place.generation} << kSlotBits | slot);
+        Slot& entry = _slots[slot];
+        entry.client = client;
+        entry.batch = _open->number;
+        _open->ids.push_back(std::uint64_t{entry.generation} << kSlotBits | slot);
         return _open->bytes;
     }
 
@@ -126,7 +126,7 @@ class StoreConnection final : public ServerStream {
         http2::Buffer bytes;
         std::vector<std::uint64_t> ids;
         std::uint64_t number = 0;
-        std::uint64_t place = 0;
+        std::uint64_t entry = 0;
         bool is_swap = false;
     };
 
@@ -188,9 +188,9 @@ class StoreConnection final : public ServerStream {
 
     void send_batch(const Batch& batch) {
         if (batch.is_swap) {
-            send_unary(kvproto::kSwapPath, batch.bytes.view(), batch.place, batch.ids.front());
+            send_unary(kvproto::kSwapPath, batch.bytes.view(), batch.entry, batch.ids.front());
         } else {
-            send(batch.bytes.view(), batch.place);
+            send(batch.bytes.view(), batch.entry);
         }
     }
 
@@ -198,7 +198,7 @@ class StoreConnection final : public ServerStream {
         if (_free_batches.empty()) {
             _free_batches.push_back(_batches.size());
             _batches.push_back(std::make_unique<Batch>());
-            _batches.back()->place = _batches.size() - 1;
+            _batches.back()->entry = _batches.size() - 1;
         }
         _open = _batches[_free_batches.back()].get();
         _free_batches.pop_back();
@@ -223,7 +223,7 @@ class StoreConnection final : public ServerStream {
     /// Discard the unsent batches, because they contain abandoned commands. The owner resends the other commands.
     void take_back() {
         for (const Batch* const batch : std::exchange(_held, {})) {
-            released(batch->place, http2::Sent::nothing);
+            released(batch->entry, http2::Sent::nothing);
         }
         _free_slots.clear();
         for (const Slot& slot : std::exchange(_slots, {})) {

@@ -104,7 +104,7 @@ class TransactionWriter {
             const auto row = [&](std::size_t i) -> const CallRow& { return part.call->room[part.rows[i]]; };
             write([&](std::size_t i) { return static_cast<kvproto::MutationOp>(row(i).change); },
                   [&](std::size_t i) { return row(i).value.size(); },
-                  [&](std::size_t i, char* place) { return std::ranges::copy(row(i).value, place).out; });
+                  [&](std::size_t i, char* destination) { return std::ranges::copy(row(i).value, destination).out; });
         } else if (part.stage == Stage::remove) {
             write(Always{kvproto::MutationOp::remove}, kNoSize, kNoValue);
         } else {
@@ -148,9 +148,9 @@ class TransactionWriter {
         char* value = nullptr;
         kvproto::commands::kv_prewrite(
             out, context, prewrite, Always{op}, 1, [&](std::size_t) { return key; }, [&](std::size_t) { return size; },
-            [&](std::size_t, char* place) {
-                value = place;
-                return place + size;
+            [&](std::size_t, char* destination) {
+                value = destination;
+                return destination + size;
             },
             0, [&](std::size_t) { return key; });
         return value;

@@ -119,8 +119,8 @@ class Transactions {
         Transaction& txn = *client.transaction;
         const auto first = std::partition_point(txn.keys.begin(), end_of_request(txn.keys.begin(), txn.keys.end()),
                                                 [&](const auto& key) { return region.contains(key); });
-        const auto place = std::ranges::lower_bound(txn.others, txn.keys.front());
-        txn.others.insert(place, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
+        const auto position = std::ranges::lower_bound(txn.others, txn.keys.front());
+        txn.others.insert(position, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
         txn.keys.erase(first, txn.keys.end());
         if (txn.is_helper) {
             end_others(txn);
@@ -362,11 +362,11 @@ class Transactions {
         return true;
     }
 
-    using KeyPlace = std::vector<std::string>::iterator;
+    using KeyIterator = std::vector<std::string>::iterator;
 
     /// Find the end of the keys that fit in one commit or rollback. The request's Raft entry contains each key several
     /// times, and values of up to 255 bytes.
-    [[nodiscard]] static KeyPlace end_of_request(KeyPlace first, KeyPlace last) noexcept {
+    [[nodiscard]] static KeyIterator end_of_request(KeyIterator first, KeyIterator last) noexcept {
         std::size_t bytes = 0;
         for (std::size_t count = 0; first != last && count < kPartRows && bytes < kPartBytes; ++count) {
             bytes += (first++)->size();
@@ -375,8 +375,8 @@ class Transactions {
     }
 
     void end_others(Transaction& txn) {
-        for (KeyPlace first = txn.others.begin(); first != txn.others.end();) {
-            const KeyPlace last = end_of_request(first, txn.others.end());
+        for (KeyIterator first = txn.others.begin(); first != txn.others.end();) {
+            const KeyIterator last = end_of_request(first, txn.others.end());
             new_helper(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
             first = last;
         }

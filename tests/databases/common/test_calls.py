@@ -17,7 +17,7 @@ OK = Result(Outcome.OK)
 
 
 class Objects(Connector):
-    place = "the test's server"
+    server_label = "the test's server"
 
     def __init__(self):
         self.made, self.room = [], 1000
@@ -134,7 +134,7 @@ def reported(scene):
 @pytest.mark.parametrize(("lost", "is_left_out"), [((1,), False), ((0, 1), False), ((1, 3), True)])
 def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_out, is_idle):
     class TwoServers(Objects):
-        def place_of(self, connection):
+        def server_label_of(self, connection):
             return f"server {connection.number % 2}"
 
     async def work(connection):

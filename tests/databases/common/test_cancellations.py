@@ -12,7 +12,7 @@ from ycsbpy.databases.common.cancellations import Cancellations, CannotCancelErr
 class Scripted(Leftover):
     """Each attempt gives the next answer, and the last one repeats. ``None`` never answers."""
 
-    place, advice = "the test's server", "look there"
+    server_label, advice = "the test's server", "look there"
 
     def __init__(self, *answers):
         self.answers, self.attempts, self.is_closed = answers, 0, False

@@ -5,7 +5,7 @@ import datetime as dt
 import pytest
 
 from ycsbpy.databases.sql.plain_inserts import parts_of_insert
-from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, Place, find_marks, parse
+from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_marks, parse
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
 from ycsbpy.databases.sql.statements.values import postgres_value
@@ -33,23 +33,23 @@ def test_a_file_of_the_server_is_no_stream():
 @pytest.mark.parametrize(
     ("condition", "place", "width"),
     [
-        ("id >= $1 ORDER BY id", Place.COMPARED, 0),
-        ("$1 < id", Place.COMPARED, 0),
-        ("id BETWEEN 1 AND $1", Place.COMPARED, 0),
-        ("id IN (1, $1)", Place.COMPARED, 0),
-        ("id = $1 / 2", Place.ELSEWHERE, 0),
-        ("id / $1 = 2", Place.ELSEWHERE, 0),
-        ("at > now() - $1", Place.IN_SUM, 0),
-        ("at > date_sub(now(), $1)", Place.IN_SUM, 0),
-        ("id IN /* ( */ ($1)", Place.IN, 1),
-        ("f(a, b) NOT IN ($1)", Place.NOT_IN, 1),
-        ("(a, f(b, c), ',') IN ($1)", Place.IN, 3),
-        ("name = 'IN ($1)' OR f($1)", Place.ELSEWHERE, 0),
+        ("id >= $1 ORDER BY id", PlaceholderContext.COMPARED, 0),
+        ("$1 < id", PlaceholderContext.COMPARED, 0),
+        ("id BETWEEN 1 AND $1", PlaceholderContext.COMPARED, 0),
+        ("id IN (1, $1)", PlaceholderContext.COMPARED, 0),
+        ("id = $1 / 2", PlaceholderContext.ELSEWHERE, 0),
+        ("id / $1 = 2", PlaceholderContext.ELSEWHERE, 0),
+        ("at > now() - $1", PlaceholderContext.IN_SUM, 0),
+        ("at > date_sub(now(), $1)", PlaceholderContext.IN_SUM, 0),
+        ("id IN /* ( */ ($1)", PlaceholderContext.IN, 1),
+        ("f(a, b) NOT IN ($1)", PlaceholderContext.NOT_IN, 1),
+        ("(a, f(b, c), ',') IN ($1)", PlaceholderContext.IN, 3),
+        ("name = 'IN ($1)' OR f($1)", PlaceholderContext.ELSEWHERE, 0),
     ],
 )
 def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
     [mark] = find_marks(f"SELECT 1 FROM item WHERE {condition}", POSTGRES)
-    assert (mark.place, mark.width) == (place, width)
+    assert (mark.context, mark.width) == (place, width)
 
 
 def test_an_interval_is_written_in_hours():

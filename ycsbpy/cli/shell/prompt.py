@@ -116,17 +116,17 @@ def candidates(shell: Shell, before: str, text: str) -> list[str]:
 
 
 def _arguments(shell: Shell, command: str, earlier: list[str]) -> list[str]:
-    place = len(earlier)
-    if command == "help" and place == 0:
+    position = len(earlier)
+    if command == "help" and position == 0:
         return [f"{name} " for name in COMMANDS]
-    if command == "table" and place == 0:
+    if command == "table" and position == 0:
         return [f"{name} " for name in shell.tables]
-    if command in ("read", "scan", "insert", "update", "delete") and place == 0:
+    if command in ("read", "scan", "insert", "update", "delete") and position == 0:
         return [f"{quoted(key)} " for key in list(shell.keys)[-_OFFERED:]]
     if command in ("insert", "update"):
         given = {word.partition("=")[0] for word in earlier[1:]}
         return [f"{name}=" for name in shell.fields if name not in given]
-    if command == "read" or (command == "scan" and place > 1):
+    if command == "read" or (command == "scan" and position > 1):
         return [f"{name} " for name in shell.fields if name not in earlier[1:]]
     return []
 

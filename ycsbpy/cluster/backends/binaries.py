@@ -15,7 +15,7 @@ from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
-    from ycsbpy.cluster.tikv import Place
+    from ycsbpy.cluster.tikv import ServerLayout
     from ycsbpy.cluster.topology import Spec
 
 __all__ = ["BinariesBackend"]
@@ -48,15 +48,15 @@ class BinariesBackend(ProcessBackend):
         missing = [name for name, path in ((PD, pd), (TIKV, tikv)) if path is None]
         return Availability(available=False, why=f"no {' and no '.join(missing)} in {_where(spec)}")
 
-    def _launch_pd(self, place: Place) -> Launch:
-        config = write_toml(place.folder / "pd.toml", self._pd_config)
-        command = pd_command(self._programs[Role.PD], place, config)
-        return Launch(command, str(place.folder / "pd.log"), local_environment(), GRACEFUL)
+    def _launch_pd(self, layout: ServerLayout) -> Launch:
+        config = write_toml(layout.folder / "pd.toml", self._pd_config)
+        command = pd_command(self._programs[Role.PD], layout, config)
+        return Launch(command, str(layout.folder / "pd.log"), local_environment(), GRACEFUL)
 
-    def _launch_store(self, place: Place) -> Launch:
-        config = write_toml(place.folder / "tikv.toml", self._kv_config)
-        command = tikv_command(self._programs[Role.TIKV], place, self.endpoints, config)
-        return Launch(command, str(place.folder / "tikv.log"), local_environment(), GRACEFUL)
+    def _launch_store(self, layout: ServerLayout) -> Launch:
+        config = write_toml(layout.folder / "tikv.toml", self._kv_config)
+        command = tikv_command(self._programs[Role.TIKV], layout, self.endpoints, config)
+        return Launch(command, str(layout.folder / "tikv.log"), local_environment(), GRACEFUL)
 
     def _label(self, role: Role) -> str:
         return str(self._programs[role])

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import marker
 from ycsbpy.cluster.ports import usual_port
-from ycsbpy.cluster.tikv import Place
+from ycsbpy.cluster.tikv import ServerLayout
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
@@ -56,7 +56,7 @@ class _Running:
     """A PD or store process that this backend has started."""
 
     instance: Instance
-    place: Place
+    layout: ServerLayout
     child: Child
     reported: bool = False
 
@@ -95,10 +95,10 @@ class ProcessBackend(ABC):
     # ---- implemented by each backend ----
 
     @abstractmethod
-    def _launch_pd(self, place: Place) -> Launch: ...
+    def _launch_pd(self, layout: ServerLayout) -> Launch: ...
 
     @abstractmethod
-    def _launch_store(self, place: Place) -> Launch: ...
+    def _launch_store(self, layout: ServerLayout) -> Launch: ...
 
     def _label(self, role: Role) -> str:
         """Return the program's name for the message ``Start tikv instance: …``."""
@@ -117,13 +117,13 @@ class ProcessBackend(ABC):
             if self._context.before is not None
             else {}
         )
-        self._pd = self._start(self._pd_place(before.get("pd-0")), Role.PD)
+        self._pd = self._start(self._allocate_pd(before.get("pd-0")), Role.PD)
         pd = PdHttp(self.endpoints)
         self._wait(pd.healthy, [self._pd], deadline, "PD has no leader")
         self._start_old([instance for instance in before.values() if instance.role is Role.TIKV], pd)
         staying = [running for running in self._stores if not running.instance.leaving]
         while len(staying) < self._context.spec.kv:
-            staying.append(self._start(self._store_place(None), Role.TIKV))
+            staying.append(self._start(self._allocate_store(None), Role.TIKV))
             self._stores.append(staying[-1])
         self._wait_up(staying, deadline)
         self._wait(
@@ -139,7 +139,7 @@ class ProcessBackend(ABC):
         new: list[_Running] = []
         try:
             for _ in range(kv):
-                running = self._start(self._store_place(None), Role.TIKV)
+                running = self._start(self._allocate_store(None), Role.TIKV)
                 new.append(running)
                 self._stores.append(running)
             self._wait_up(new, deadline)
@@ -160,15 +160,15 @@ class ProcessBackend(ABC):
         return "tikv will be stop when tombstone"
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
-        place = next((at for at, store in enumerate(self._stores) if store.instance.name == instance.name), None)
-        if place is None:
+        index = next((at for at, store in enumerate(self._stores) if store.instance.name == instance.name), None)
+        if index is None:
             raise ClusterError(f"{instance.name} is not a store of this cluster")
-        killed = self._stores[place]
+        killed = self._stores[index]
         killed.reported = True
         killed.child.kill()
         self._context.supervisor.ended(killed.child)
         self._context.stopping.wait(down_s)
-        self._stores[place] = running = self._start(killed.place, Role.TIKV)
+        self._stores[index] = running = self._start(killed.layout, Role.TIKV)
         self._wait_up([running], time.monotonic() + self._context.spec.wait_s)
         return running.instance
 
@@ -219,20 +219,20 @@ class ProcessBackend(ABC):
                 self._context.notify(f"{instance.name} has left the cluster")
                 self._context.remove(self._context.data / instance.name)
                 continue
-            running = self._start(self._store_place(instance), Role.TIKV)
+            running = self._start(self._allocate_store(instance), Role.TIKV)
             if state == "Offline":
                 self._context.notify(f"{instance.name} is still being removed")
                 running.instance = replace(running.instance, store_id=instance.store_id, leaving=True)
             self._stores.append(running)
 
-    def _pd_place(self, before: Instance | None) -> Place:
+    def _allocate_pd(self, before: Instance | None) -> ServerLayout:
         spec, ports = self._context.spec, self._context.ports
         old_port, old_peer = (_port(before.address), _port(before.peer_address)) if before is not None else (0, 0)
         port = ports.take("PD", spec.host, usual_port(PD_PORT), requested=spec.pd_port, before=old_port)
         peer = ports.take("PD", spec.host, port + 1, before=old_peer)
-        return Place("pd-0", self._context.folder("pd-0"), spec.host, port, peer)
+        return ServerLayout("pd-0", self._context.folder("pd-0"), spec.host, port, peer)
 
-    def _store_place(self, before: Instance | None) -> Place:
+    def _allocate_store(self, before: Instance | None) -> ServerLayout:
         spec, ports = self._context.spec, self._context.ports
         if before is None:
             while (self._context.data / f"tikv-{self._next}").exists():  # kept from a removed store
@@ -254,32 +254,32 @@ class ProcessBackend(ABC):
         usual = spec.kv_port or usual_port(KV_PORT)
         port = ports.take(name, spec.host, usual, requested=requested, before=old_port)
         status = ports.take(name, spec.host, usual + STATUS_ABOVE_KV, before=old_status)
-        place = Place(name, self._context.data / name, spec.host, port, status)
+        layout = ServerLayout(name, self._context.data / name, spec.host, port, status)
         if before is None:
-            marker.add_store(self._context.data, _instance(place, Role.TIKV))
+            marker.add_store(self._context.data, _instance(layout, Role.TIKV))
         self._context.folder(name)
-        return place
+        return layout
 
-    def _start(self, place: Place, role: Role) -> _Running:
+    def _start(self, layout: ServerLayout, role: Role) -> _Running:
         self._check_stopping()
         self._context.notify(f"Start {role} instance: {self._label(role)}")
-        launch = self._launch_pd(place) if role is Role.PD else self._launch_store(place)
+        launch = self._launch_pd(layout) if role is Role.PD else self._launch_store(layout)
         started_at = time.time()
         child = self._context.supervisor.start(
-            place.name,
+            layout.name,
             launch.command,
-            place.folder / "output.log",
+            layout.folder / "output.log",
             environment=launch.environment,
             stop_signal=launch.stop_signal,
         )
         instance = replace(
-            _instance(place, role),
+            _instance(layout, role),
             pid=child.pid,
             start=reaper.start_time(child.pid),
             started_at=started_at,
             log=launch.log,
         )
-        return _Running(instance, place, child)
+        return _Running(instance, layout, child)
 
     def _wait_up(self, wanted: list[_Running], deadline: float) -> None:
         """Wait until PD reports the stores as Up.
@@ -326,7 +326,7 @@ class ProcessBackend(ABC):
         reason = self._reported_problem(running.child)
         if reason:
             return f"{running.instance.name}: {reason}"
-        tail = log_tail(running.child.log, 1) or log_tail(running.place.folder / f"{running.instance.role}.log", 1)
+        tail = log_tail(running.child.log, 1) or log_tail(running.layout.folder / f"{running.instance.role}.log", 1)
         return ended_with(running.instance.name, describe_exit_status(status), tail)
 
     def _reported_problem(self, child: Child) -> str:
@@ -347,22 +347,22 @@ class ProcessBackend(ABC):
         self._context.supervisor.ended(running.child)
         if self._never_joined(running):  # it may have joined just before it ended
             self._stores.remove(running)
-            self._context.remove(running.place.folder)
+            self._context.remove(running.layout.folder)
 
 
 def _port(address: str) -> int:
     return int(address.rpartition(":")[2]) if address else 0
 
 
-def _instance(place: Place, role: Role) -> Instance:
+def _instance(layout: ServerLayout, role: Role) -> Instance:
     """Build the ``Instance`` record for a process that has not started yet."""
     return Instance(
-        name=place.name,
+        name=layout.name,
         role=role,
         pid=0,
-        address=place.address,
-        status_address=place.address if role is Role.PD else place.other_address,
-        peer_address=place.other_address if role is Role.PD else place.address,
+        address=layout.address,
+        status_address=layout.address if role is Role.PD else layout.other_address,
+        peer_address=layout.other_address if role is Role.PD else layout.address,
     )
 
 

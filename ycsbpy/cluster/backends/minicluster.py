@@ -18,7 +18,7 @@ from ycsbpy.processes.child import OWNER_FD, READY_FD, python_environment
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
-    from ycsbpy.cluster.tikv import Place
+    from ycsbpy.cluster.tikv import ServerLayout
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.processes.child import Child
 
@@ -40,19 +40,19 @@ class MiniClusterBackend(ProcessBackend):
         """Report the backend as available, because the embedded cluster needs no installation."""
         return Availability(available=True, why="an embedded cluster for learning and tests, not for benchmarks")
 
-    def _launch_pd(self, place: Place) -> Launch:
-        return self._launch("pd", place, [f"--name={place.name}"])
+    def _launch_pd(self, layout: ServerLayout) -> Launch:
+        return self._launch("pd", layout, [f"--name={layout.name}"])
 
-    def _launch_store(self, place: Place) -> Launch:
-        flags = ["--pd", ",".join(self.endpoints), "--status-addr", place.other_address, *self._store_flags]
-        return self._launch("store", place, flags)
+    def _launch_store(self, layout: ServerLayout) -> Launch:
+        flags = ["--pd", ",".join(self.endpoints), "--status-addr", layout.other_address, *self._store_flags]
+        return self._launch("store", layout, flags)
 
-    def _launch(self, role: str, place: Place, more: list[str]) -> Launch:
+    def _launch(self, role: str, layout: ServerLayout, more: list[str]) -> Launch:
         command = [
-            *[sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(place.folder)],
-            *["--addr", place.address, "--owner-fd", OWNER_FD, "--ready-fd", READY_FD, *more],
+            *[sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(layout.folder)],
+            *["--addr", layout.address, "--owner-fd", OWNER_FD, "--ready-fd", READY_FD, *more],
         ]
-        return Launch(command, str(place.folder / "output.log"), python_environment())
+        return Launch(command, str(layout.folder / "output.log"), python_environment())
 
     def _label(self, role: Role) -> str:
         return "the embedded PD" if role is Role.PD else "an embedded store"

@@ -130,11 +130,11 @@ class Calls:
         self, connections: Connections[C], work: Callable[..., Awaitable[T]], arguments: Sequence[Any], seconds: float
     ) -> T:
         connector = connections.connector
-        place, connection, is_usable, is_lost = connector.place, None, False, True
+        server_label, connection, is_usable, is_lost = connector.server_label, None, False, True
         try:
             async with asyncio.timeout(seconds):
                 connection = await connections.take()
-                place = connector.place_of(connection)
+                server_label = connector.server_label_of(connection)
                 response = await work(connection, *arguments)
             is_usable = True
         except YcsbpyError:
@@ -144,17 +144,17 @@ class Calls:
             is_lost = False
             raise
         except TimeoutError:
-            raise ClusterError(f"{place}: no response within {seconds:g} s") from None
+            raise ClusterError(f"{server_label}: no response within {seconds:g} s") from None
         except Exception as error:
             refusal = self._refusal(error)
             if connection is not None and refusal is not None and connector.renewals.is_sign(refusal):
-                connector.renewals.record_failover_error(place, refusal.detail)
+                connector.renewals.record_failover_error(server_label, refusal.detail)
                 connections.retire(connection)
                 connection = None
                 kind = _WrongServerError if refusal.outcome is Outcome.FAILED else ClusterError
-                raise kind(f"{place}: {refusal.detail}") from error
+                raise kind(f"{server_label}: {refusal.detail}") from error
             is_usable = refusal is not None
-            raise ClusterError(f"{place}: {(refusal and refusal.detail) or one_line(error)}") from error
+            raise ClusterError(f"{server_label}: {(refusal and refusal.detail) or one_line(error)}") from error
         finally:
             if connection is not None and is_usable:
                 connections.give_back(connection)
@@ -195,7 +195,7 @@ class Calls:
             return Result(if_lost, error="connection_lost", detail=one_line(error))
         connector = connections.connector
         if connector.renewals.is_sign(refusal):
-            connector.renewals.record_failover_error(connector.place_of(connection), refusal.detail)
+            connector.renewals.record_failover_error(connector.server_label_of(connection), refusal.detail)
         connections.give_back(connection)
         return refusal._replace(outcome=min(refusal.outcome, if_lost))
 

@@ -44,7 +44,7 @@ class Leftover(ABC):
 
     advice: ClassVar[str]
     """Instructions for the user to find and kill the call manually."""
-    place: str
+    server_label: str
     """The server's label, such as ``mysql at 127.0.0.1:3306``."""
     why_running = "the server has not confirmed its end"
 
@@ -97,7 +97,9 @@ class Cancellations:
         count, example, self._failed, self._last_failed = self._failed, self._last_failed, 0, None
         if example is None:
             return None
-        what = f"{counted(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.place}"
+        what = (
+            f"{counted(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.server_label}"
+        )
         return make_problem(Kind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
 
     async def _give_up(self) -> None:
@@ -170,7 +172,7 @@ class Cancellations:
         """
         leftover.why_running = "it does not respond"
         while leftover in self._pending:  # a library can swallow the cancellation of this task
-            async with self._turns[leftover.place]:
+            async with self._turns[leftover.server_label]:
                 try:
                     async with asyncio.timeout(_ATTEMPT_S):
                         has_ended = await leftover.cancel()

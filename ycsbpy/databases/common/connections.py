@@ -30,7 +30,7 @@ def one_line(error: BaseException) -> str:
 class Connector(ABC, Generic[C]):
     """Opens and closes connections to one database through its client library."""
 
-    place: str
+    server_label: str
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float = 10.0
     """The timeout of ``connect``."""
@@ -59,14 +59,14 @@ class Connector(ABC, Generic[C]):
         failing."""
         return True
 
-    def place_of(self, connection: C) -> str:
+    def server_label_of(self, connection: C) -> str:
         """Return the label of this connection's server. The connector's own label may list several servers."""
-        return self.place
+        return self.server_label
 
     def lost_server(self, connection: C) -> str:
         """Return the server to report if this connection is lost. Override this if the library selects servers
         itself."""
-        return self.place_of(connection)
+        return self.server_label_of(connection)
 
     def why_not(self, error: Exception) -> str:
         """Return the message for the user about an exception from ``connect``."""
@@ -79,13 +79,15 @@ class Connector(ABC, Generic[C]):
                 return await self.connect()
         except NeedsPythonError as error:  # only scenarios connect through the engine here
             reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
-            raise ClusterError(f"cannot connect to {self.place}: {reason}") from error
+            raise ClusterError(f"cannot connect to {self.server_label}: {reason}") from error
         except TimeoutError:
-            raise ClusterError(f"cannot connect to {self.place}: no response within {self.seconds:g} s") from None
+            raise ClusterError(
+                f"cannot connect to {self.server_label}: no response within {self.seconds:g} s"
+            ) from None
         except ClusterError:
             raise
         except Exception as error:
-            raise ClusterError(f"cannot connect to {self.place}: {self.why_not(error)}") from error
+            raise ClusterError(f"cannot connect to {self.server_label}: {self.why_not(error)}") from error
 
 
 class Connections(ABC, Generic[C]):
@@ -191,7 +193,7 @@ class Pool(Connections[C]):
     def _is_outdated(self, connection: C) -> bool:
         connector = self.connector
         return connector.renewals.is_outdated(
-            connector.place_of(connection), self._rounds_before.get(id(connection), 0)
+            connector.server_label_of(connection), self._rounds_before.get(id(connection), 0)
         )
 
     async def take(self) -> C:
@@ -214,7 +216,7 @@ class Pool(Connections[C]):
                     self.give_back(connection)
                 else:
                     self._connecting -= 1
-                    self._offer_place()
+                    self._offer_free_slot()
             raise
 
     async def _connect(self) -> C:
@@ -225,7 +227,7 @@ class Pool(Connections[C]):
                 connection = await self.connector.connected()
         except BaseException:
             self._connecting -= 1
-            self._offer_place()
+            self._offer_free_slot()
             raise
         self._connecting -= 1
         self._all[id(connection)] = connection
@@ -246,7 +248,7 @@ class Pool(Connections[C]):
             del self._rounds_before[id(connection)]
             if is_lost:
                 self._log_loss(connection)
-            self._offer_place()
+            self._offer_free_slot()
 
     def _log_loss(self, connection: C) -> None:
         """Log a lost connection, and report its server if no connection to it remains. At a low rate, no later call
@@ -254,11 +256,11 @@ class Pool(Connections[C]):
         log, lost_server = connection_log(), self.connector.lost_server(connection)
         log.lost(lost_server)
         self._not_replaced.append(lost_server)
-        server = self.connector.place_of(connection)
-        if self._all and all(self.connector.place_of(other) != server for other in self._all.values()):
+        server = self.connector.server_label_of(connection)
+        if self._all and all(self.connector.server_label_of(other) != server for other in self._all.values()):
             log.left_out(server, "its last connection broke or timed out")
 
-    def _offer_place(self) -> None:
+    def _offer_free_slot(self) -> None:
         if self._hand_over(None):
             self._connecting += 1
 
@@ -289,7 +291,7 @@ class SharedConnection(Connections[C]):
         connection, connector = self._current, self.connector
         if connection is None:
             return None
-        if connector.renewals.rounds and connector.renewals.is_outdated(connector.place, self._rounds_before):
+        if connector.renewals.rounds and connector.renewals.is_outdated(connector.server_label, self._rounds_before):
             self.retire(connection)
         elif not connector.is_open(connection):
             self.discard(connection)
@@ -301,7 +303,7 @@ class SharedConnection(Connections[C]):
             if connection is None:
                 self._rounds_before = self.connector.renewals.rounds
                 connection = self._current = await self.connector.connected()
-                connection_log().made(self.connector.place)
+                connection_log().made(self.connector.server_label)
             return connection
 
     def give_back(self, connection: C) -> None:
@@ -312,7 +314,7 @@ class SharedConnection(Connections[C]):
             self._current = None
             self.connector.abort(connection)
             if is_lost:
-                connection_log().lost(self.connector.place)
+                connection_log().lost(self.connector.server_label)
 
     def retire(self, connection: C) -> None:
         if connection is self._current:

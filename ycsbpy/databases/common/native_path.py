@@ -51,7 +51,7 @@ class ServerAdapter(EngineAdapter):
     wrong_server: ClassVar[frozenset[str]] = frozenset()
     """Additional error names that indicate a failover, and so trigger a reconnect."""
 
-    place: str
+    server_label: str
     """The server's name in messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float
     """The timeout of a call."""
@@ -114,7 +114,7 @@ class ServerAdapter(EngineAdapter):
 
     def server_of(self, wire: Wire) -> str:
         """Return the name of the server that ``wire`` is connected to, for messages."""
-        database, _, addresses = self.place.partition(" at ")
+        database, _, addresses = self.server_label.partition(" at ")
         return f"{database} at {wire.address or addresses}"
 
     def lost(self, pool: int) -> None:

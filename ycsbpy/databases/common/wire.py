@@ -48,14 +48,14 @@ class Wire:
             await self._connect(socket.AF_UNIX, address)
             return
         *others, last = await loop.getaddrinfo(*address, type=socket.SOCK_STREAM)
-        for family, _, _, _, place in others:
+        for family, _, _, _, socket_address in others:
             try:
-                await self._connect(family, place)
+                await self._connect(family, socket_address)
             except OSError:
                 continue
             return
-        family, _, _, _, place = last
-        await self._connect(family, place)
+        family, _, _, _, socket_address = last
+        await self._connect(family, socket_address)
 
     async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
         if not engine.HAS_TLS:
@@ -91,14 +91,14 @@ class Wire:
             self.native.close()
             self._fd = -1
 
-    async def _connect(self, family: int, place: Any) -> None:
+    async def _connect(self, family: int, socket_address: Any) -> None:
         self.close()
         with socket.socket(family, socket.SOCK_STREAM) as own:
             own.setblocking(False)
             enable_keepalive(own)
             if family != socket.AF_UNIX:
                 own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            await asyncio.get_running_loop().sock_connect(own, place)
+            await asyncio.get_running_loop().sock_connect(own, socket_address)
             self._fd = own.detach()
         self.native = engine.Wire(self._fd)
 

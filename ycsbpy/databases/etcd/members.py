@@ -140,7 +140,7 @@ class EtcdConnector(Connector[Channel]):
         """``tls`` is for the native engine and ``credentials`` for grpcio. Both use the same certificate files."""
         self.host, self.port, self.tls = host, port, tls
         self.address = address_text(host, port)
-        self.place = f"etcd at {self.address}"
+        self.server_label = f"etcd at {self.address}"
         self.seconds = go_seconds(config, "etcd.dial_timeout")
         self.version = "unknown"
         self.problem = ""
@@ -194,8 +194,8 @@ class EtcdConnector(Connector[Channel]):
         self.closing.add(task)
         task.add_done_callback(self.closing.discard)
 
-    def place_of(self, connection: Channel) -> str:
-        return connection.member.place
+    def server_label_of(self, connection: Channel) -> str:
+        return connection.member.server_label
 
     def is_open(self, connection: Channel) -> bool:
         return connection.channel.get_state() is grpc.ChannelConnectivity.READY

@@ -43,7 +43,7 @@ class EtcdAdapter(ServerAdapter):
         self._members = members
         self._config = config
         self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()
-        self.place = "etcd at " + ",".join(member.address for member in members.connectors)
+        self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
         self.seconds = config.number("etcd.timeout")
         self.connect_seconds = 3 * members.connector.seconds  # health check, new channel, and engine connection
 
@@ -67,7 +67,7 @@ class EtcdAdapter(ServerAdapter):
             if member.tls is not None:
                 await wire.start_tls(member.tls, member.host, http2=True)
         except OSError as error:
-            member.problem = f"cannot connect to {member.place}: {one_line(error)}"
+            member.problem = f"cannot connect to {member.server_label}: {one_line(error)}"
             raise ClusterError(member.problem) from None
         needs_login = OLD_TOKEN if member.login.name else ()
         return member.address, member.tls is not None, token, round(member.seconds * 1000), *needs_login

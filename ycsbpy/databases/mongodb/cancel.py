@@ -37,8 +37,8 @@ class MongoLeftover(Leftover):
 
     advice = "find them with db.currentOp(), and end them with killOp or killSessions"
 
-    def __init__(self, place: str, client: AsyncMongoClient[Any], session: Mapping[str, Any] | None) -> None:
-        self.place, self._client, self._session = place, client, session
+    def __init__(self, address: str, client: AsyncMongoClient[Any], session: Mapping[str, Any] | None) -> None:
+        self.server_label, self._client, self._session = address, client, session
 
     def __eq__(self, other: object) -> bool:
         """Compare by session, because a transaction can be abandoned twice: with its command, and when it ends."""

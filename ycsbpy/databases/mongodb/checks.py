@@ -139,9 +139,9 @@ def check_privileges(intent: Intent, database: str, privileges: Iterable[Documen
     granted = granted_actions(privileges, database, intent.table)
     needed = _actions(intent)
     if "anyAction" not in granted and (missing := sorted(needed - granted)):
-        place = printable(f"{database}.{intent.table}")
+        namespace = printable(f"{database}.{intent.table}")
         advice = remark or "grant it, for example with the role readWrite, or choose another mongodb.db"
-        raise UsageError(f"the user lacks the privilege to {', '.join(missing)} in {place}; {advice}")
+        raise UsageError(f"the user lacks the privilege to {', '.join(missing)} in {namespace}; {advice}")
 
 
 def _actions(intent: Intent) -> set[str]:

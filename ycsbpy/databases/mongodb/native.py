@@ -63,7 +63,7 @@ class MongoAdapter(ServerAdapter):
     wrong_server = frozenset(NOT_PRIMARY.values())
 
     def __init__(self, config: Config, connector: MongoConnector, databases: Databases) -> None:
-        self.place, self.seconds = connector.place, config.number("mongodb.timeout")
+        self.server_label, self.seconds = connector.server_label, config.number("mongodb.timeout")
         self._config, self._connector, self._client = config, connector, connector.client
         self._databases = databases
         self._read_concern = LATEST if reads_the_leader() else connector.client.read_concern

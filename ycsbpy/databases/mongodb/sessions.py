@@ -174,7 +174,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         if not self.client.write_concern.acknowledged:
             raise config.error(_URL, "with w=0, writes are not acknowledged; use w=1")
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
-        self.place = f"mongodb at {self.address}"
+        self.server_label = f"mongodb at {self.address}"
 
     def reveals_tls(self) -> bool:
         """Return whether this version of PyMongo has the private attribute that ``pymongo_tls`` reads."""
@@ -210,14 +210,14 @@ class MongoConnector(Connector[AsyncClientSession]):
     def lost_server(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()
         failed = [address_text(host, port) if port else host for (host, port), server in known.items() if server.error]
-        return f"mongodb at {','.join(sorted(failed))}" if failed else self.place
+        return f"mongodb at {','.join(sorted(failed))}" if failed else self.server_label
 
     def cancel_call(self, connection: AsyncClientSession) -> None:
         self.kill(connection.session_id)
 
     def kill(self, session: Mapping[str, Any] | None) -> None:
         """Kill a session's commands and transaction in the background. The session must not be used again."""
-        self.cancellations.add(MongoLeftover(self.place, self.client, session))
+        self.cancellations.add(MongoLeftover(self.server_label, self.client, session))
 
     def abort(self, connection: AsyncClientSession) -> None:
         """Discard a session. PyMongo has already closed the failed call's socket, and the server expires idle

@@ -68,11 +68,11 @@ class MysqlLeftover(Leftover):
 
     def __init__(
         self,
-        place: str,
+        server_label: str,
         session: SessionName | None,
         connect: Callable[[], Awaitable[tuple[SqlConnection, SessionName | None]]],
     ) -> None:
-        self.place, self._session, self._connect = place, session, connect
+        self.server_label, self._session, self._connect = server_label, session, connect
 
     async def cancel(self) -> bool:
         if self._session is None:

@@ -203,7 +203,7 @@ class _Mysql(Dialect):
             return connection, connection.session
 
         leftover = TidbLeftover if self.is_tidb else MysqlLeftover
-        self.cancellations.add(leftover(self.place_at(host, port), session, connect))
+        self.cancellations.add(leftover(self.server_label_at(host, port), session, connect))
 
     async def _set_up(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
@@ -263,7 +263,7 @@ class _Mysql(Dialect):
         ((self._version,),) = await query_texts(connection, "SELECT VERSION()")
         self.learn(self._version, {})
         assert isinstance(connection, MysqlConnection)
-        connection.place = self.place_at(connection.host, connection.port)  # the label may now say TiDB
+        connection.server_label = self.server_label_at(connection.host, connection.port)  # the label may now say TiDB
         return server_name(safe_text(self._version))
 
     async def read_limits(self, connection: SqlConnection) -> None:

@@ -99,19 +99,19 @@ class MysqlObjects(Objects):
             self._state = SessionState(database, (database,), quotes)
         return self._state
 
-    async def places(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
+    async def resolve_names(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
         """Resolve each table name to its database and unquoted name."""
         database = (await self.session_state()).database if names else ""
         parts = {name: [part.strip('"`') for part in name_parts(name)] for name in names}
         return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
 
     async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
-        places, folded = await self.places(names), self.dialect.folded
+        resolved, folded = await self.resolve_names(names), self.dialect.folded
         found: dict[tuple[str, str], DatabaseObject] = {}
-        for schema in {schema for schema, _ in places.values()}:
-            listed = await self._tables_in(schema, {table for there, table in places.values() if there == schema})
+        for schema in {schema for schema, _ in resolved.values()}:
+            listed = await self._tables_in(schema, {table for there, table in resolved.values() if there == schema})
             found |= {(schema, folded(each.name)): each for each in listed}
-        keys = {name: (schema, folded(table)) for name, (schema, table) in places.items()}
+        keys = {name: (schema, folded(table)) for name, (schema, table) in resolved.items()}
         return {name: found[key] for name, key in keys.items() if key in found}
 
     async def find(

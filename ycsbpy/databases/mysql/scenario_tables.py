@@ -41,10 +41,10 @@ class MysqlTables(SqlTables):
         return len(engines) == len(names) and len(set(engines.values())) == 1
 
     async def _engines(self, names: Sequence[str]) -> dict[str, str]:
-        places, folded = await cast("MysqlObjects", self._objects).places(names), self._dialect.folded
+        resolved, folded = await cast("MysqlObjects", self._objects).resolve_names(names), self._dialect.folded
         engines: dict[str, str] = {}
-        for schema in {schema for schema, _ in places.values()}:
-            wanted = {folded(table): name for name, (there, table) in places.items() if there == schema}
+        for schema in {schema for schema, _ in resolved.values()}:
+            wanted = {folded(table): name for name, (there, table) in resolved.items() if there == schema}
             sql = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema = ? AND table_name IN "
             rows = await self._rows(f"{sql}({self._dialect.marks(len(wanted))})", schema, *wanted)
             engines |= {wanted[folded(table)]: engine for table, engine in rows if folded(table) in wanted}

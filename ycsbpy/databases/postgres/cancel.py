@@ -39,7 +39,7 @@ class PostgresLeftover(Leftover):
     def __init__(
         self, settings: PostgresSettings, attempt: Attempt, key: bytes | None, kept: socket.socket | None
     ) -> None:
-        self.place = f"pg at {attempt.server}"
+        self.server_label = f"pg at {attempt.server}"
         self._settings, self._attempt, self._key, self._kept = settings, attempt, key, kept
         if kept is not None:
             kept.setblocking(False)

@@ -173,7 +173,7 @@ class Postgres(Dialect):
         self.hosts = Hosts(self.settings, self.why_not)
         self.seconds = self.hosts.seconds
         self.address = ",".join(map(str, self.settings.servers))
-        self.place = f"pg at {self.address}"
+        self.server_label = f"pg at {self.address}"
         self._prepare = config.text("pg.prepare")
         self._is_cockroach, self._has_pages = False, True
         self.names_statements = False
@@ -189,7 +189,7 @@ class Postgres(Dialect):
         except NeedsPythonError:
             raise
         except Exception as error:
-            raise ClusterError(f"cannot connect to {self.place}: {self.why_not(error)}") from error
+            raise ClusterError(f"cannot connect to {self.server_label}: {self.why_not(error)}") from error
         assert self.hosts.latest is not None
         self.tls = self.hosts.latest.tls
         if not self.settings.spreads_load:
@@ -208,7 +208,7 @@ class Postgres(Dialect):
         for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
         connection = _Connection(library, stream, attempt, names_statements=self.names_statements)
-        connection.place = f"pg at {attempt.server}"
+        connection.server_label = f"pg at {attempt.server}"
         return connection
 
     def cancel_call(self, connection: SqlConnection) -> None:

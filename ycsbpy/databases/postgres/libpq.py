@@ -33,8 +33,14 @@ __all__ = [
     "with_service_and_variables",
 ]
 
-_OF_PLACE = {"PGHOST": "host", "PGHOSTADDR": "hostaddr", "PGPORT": "port", "PGDATABASE": "db", "PGSERVICE": "service"}
-_VARIABLES = _OF_PLACE | {
+_TARGET_ENV_VARIABLES = {
+    "PGHOST": "host",
+    "PGHOSTADDR": "hostaddr",
+    "PGPORT": "port",
+    "PGDATABASE": "db",
+    "PGSERVICE": "service",
+}
+_VARIABLES = _TARGET_ENV_VARIABLES | {
     "PGUSER": "user",
     "PGOPTIONS": "options",
     "PGAPPNAME": "application_name",
@@ -105,7 +111,7 @@ def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
 def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
     """Return the condition under which an ignored environment variable would apply, or an empty string if it does
     apply."""
-    if variable in _OF_PLACE and (has_host or not is_url):
+    if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
         return "a URL without a host"
     return "a URL" if variable == "PGUSER" and not is_url else ""
 
@@ -194,8 +200,8 @@ def _service(config: Config, service: _Value) -> dict[str, _Value]:
         lines = [line.strip() for line in lines]
         if (heading := f"[{service.text}]") in lines:
             return _section(config, file, lines, lines.index(heading) + 1)
-    places = " or ".join(printable(str(file)) for file in files)
-    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {places}", service.where)
+    paths = " or ".join(printable(str(file)) for file in files)
+    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {paths}", service.where)
 
 
 def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:

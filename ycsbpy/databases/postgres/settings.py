@@ -151,8 +151,8 @@ class PostgresSettings:
         hosts = {server.host, "localhost"} if server.socket else {server.host}
         wanted = (hosts, {str(server.port)}, {login.database}, {login.user})
         for match in filter(None, map(_PGPASS_LINE.match, file.read_text(errors="replace").splitlines())):
-            *place, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())
-            if all(given == "*" or given in fitting for given, fitting in zip(place, wanted, strict=True)):
+            *fields, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())
+            if all(given == "*" or given in fitting for given, fitting in zip(fields, wanted, strict=True)):
                 return password
         raise ConnectionError(f"it wants a password, and no line of {file} fits; set pg.password")
 

@@ -62,14 +62,19 @@ class Lane(dict["Server", SharedConnection[RedisChannel]]):
 class _Channels(Connector[RedisChannel]):
     def __init__(self, connector: RedisConnector, router: Router, call_seconds: float) -> None:
         self._connector, self._router, self._call_seconds = connector, router, call_seconds
-        self.place, self.seconds, self.renewals = connector.place, connector.seconds, connector.renewals
+        self.server_label, self.seconds, self.renewals = connector.server_label, connector.seconds, connector.renewals
 
     async def connect(self) -> RedisChannel:
         wire = Wire()
         try:
             await log_in(wire, self._connector)
             return RedisChannel(
-                wire.native, wire.fd, self.place, seconds=self._call_seconds, max_bytes=MAX_RESULT_BYTES, errors=self
+                wire.native,
+                wire.fd,
+                self.server_label,
+                seconds=self._call_seconds,
+                max_bytes=MAX_RESULT_BYTES,
+                errors=self,
             )
         except BaseException:
             wire.close()

@@ -49,7 +49,7 @@ async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) 
         await _check_records(router, intent)
     if intent.writes and (master := master_of(info)):
         intent.warn(
-            f"{router.masters()[0].connector.place} is a replica of {master}: what it accepts reaches no other server, "
+            f"{router.masters()[0].connector.server_label} is a replica of {master}: what it accepts reaches no other server, "
             "and is gone when it next copies its master"
         )
     if not config.boolean("ignoremanifest"):
@@ -97,7 +97,7 @@ async def check_can_list(router: Router) -> None:
             return
     await master.open()
     raise NotSupportedError(
-        f"{master.connector.place} has no SCAN, which this command needs to find the keys of a table; "
+        f"{master.connector.server_label} has no SCAN, which this command needs to find the keys of a table; "
         "behind a proxy, use load and run, and drop the table on each server"
     )
 
@@ -125,13 +125,15 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
     if not isinstance(reply, Result):
         return
     server = router.owner(key)
-    place = server.connector.place
+    address = server.connector.server_label
     if reply.error == "noperm":
-        raise NotSupportedError(f"{place}: the user needs +{command.lower()} on the keys of the table ({reply.detail})")
+        raise NotSupportedError(
+            f"{address}: the user needs +{command.lower()} on the keys of the table ({reply.detail})"
+        )
     if reply.error == "readonly":
         master = master_of(await info_of(router, server))
         advice = f"set redis.addr to its master, {master}" if master else "set redis.addr to its master"
-        raise NotSupportedError(f"{place} is a replica, and accepts no writes; {advice}")
+        raise NotSupportedError(f"{address} is a replica, and accepts no writes; {advice}")
 
 
 async def _check_size(router: Router, intent: Intent) -> None:
@@ -151,6 +153,6 @@ async def _check_size(router: Router, intent: Intent) -> None:
             limit = int(text)
         if size > limit:
             raise NotSupportedError(
-                f"values have up to {size:,} bytes, and the {setting} of {master.connector.place} is {limit:,}; "
+                f"values have up to {size:,} bytes, and the {setting} of {master.connector.server_label} is {limit:,}; "
                 "raise it, or lower fieldlength"
             )

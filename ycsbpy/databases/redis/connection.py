@@ -107,7 +107,7 @@ class RedisConnector(Connector[Connection]):
         self.node, self.tls = address, settings.tls
         self.host, self._port = address
         self.address = address_text(*address) if self._port else self.host
-        self.place = f"redis at {self.address}"
+        self.server_label = f"redis at {self.address}"
         self.seconds = settings.dial_seconds
 
     async def dial(self) -> Connection:

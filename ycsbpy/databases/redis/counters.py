@@ -65,7 +65,7 @@ async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_sce
     replies = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
     samples, silent = {}, ""
     for master, (info, _) in zip(masters, replies, strict=True):
-        address = master.connector.place.removeprefix("redis at ")
+        address = master.connector.server_label.removeprefix("redis at ")
         if info:
             samples[address] = Sample(_counters(info), identity=info.get("run_id", ""))
         else:

@@ -79,7 +79,7 @@ class RedisDriver(Driver):
         await self._for_catalog.open()
         master = self._for_catalog.masters()[0]
         info = await info_of(self._for_catalog, master)
-        refuse_sentinel(master.connector.place, info)
+        refuse_sentinel(master.connector.server_label, info)
         self._info = info
         for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
             if version := info.get(f"{product}_version"):
@@ -89,7 +89,7 @@ class RedisDriver(Driver):
         """After a failed login, raise a more specific error if the server is a Sentinel or a replica."""
         connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
         info = await info_without_login(connector)
-        refuse_sentinel(connector.place, info)
+        refuse_sentinel(connector.server_label, info)
         if master := master_of(info):
             raise ClusterError(f"{error} (it is a replica of {master})") from error
 
@@ -182,7 +182,7 @@ class RedisDriver(Driver):
         return Result(Outcome.OK, {}) if reply else MISSING
 
     def _address(self) -> str:
-        return ",".join(master.connector.place.removeprefix("redis at ") for master in self._router.masters())
+        return ",".join(master.connector.server_label.removeprefix("redis at ") for master in self._router.masters())
 
     def _check_job(self, intent: Intent) -> None:
         self._runs_scenario = intent.is_scenario

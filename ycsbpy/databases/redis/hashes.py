@@ -69,21 +69,21 @@ class Hashes(Layout):
     async def insert(self, writes: Sequence[Write]) -> list[Result]:
         if not all(values for _, values in writes):
             return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS for key, values in writes]
-        last, last_values = {key: place for place, (key, _) in enumerate(writes)}, dict(writes)
+        last, last_values = {key: index for index, (key, _) in enumerate(writes)}, dict(writes)
         listed_keys = [key for key, values in last_values.items() if self._expects_old or not self._is_whole(values)]
         commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in listed_keys)]
         replies = await self._router.send_all(WRITES, commands)
         stored_names = dict(zip(listed_keys, replies[len(writes) :], strict=True))
         results = [count if type(count) is Result else DONE for count in map(count_or_failure, replies[: len(writes)])]
-        for key, place in last.items():
-            if results[place] is not DONE:
+        for key, index in last.items():
+            if results[index] is not DONE:
                 continue
             values, names = last_values[key], stored_names.get(key)
-            is_old = replies[place] < len(values) or (isinstance(names, list) and len(names) > len(values))
+            is_old = replies[index] < len(values) or (isinstance(names, list) and len(names) > len(values))
             self._doubted_until.pop(key, None)
             self._expects_old = is_old or not self._is_whole(values)
             if is_old:
-                results[place] = await self._delete_other_fields(key, values, names)
+                results[index] = await self._delete_other_fields(key, values, names)
         return results
 
     async def _delete_other_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:

@@ -39,7 +39,7 @@ class RedisAdapter(ServerAdapter):
     codec = "redis"
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
-        self.place = router.masters()[0].connector.place
+        self.server_label = router.masters()[0].connector.server_label
         self.renewals = router.renewals
         self.seconds, self.connect_seconds = settings.call_seconds, settings.dial_seconds
         self._config, self._settings, self._router = config, settings, router
@@ -93,7 +93,7 @@ class RedisAdapter(ServerAdapter):
     async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
         connector = RedisConnector(self._settings, self._addresses[pool], self.renewals)
         if pool not in self._used:
-            raise ClusterError(f"{connector.place} is no longer a master")
+            raise ClusterError(f"{connector.server_label} is no longer a master")
         await log_in(wire, connector)
         return [pool]
 
@@ -158,7 +158,7 @@ async def log_in(wire: Wire, connector: RedisConnector) -> None:
             await wire.send(command)
             check_login(command, await _read_status(wire))
     except (OSError, ReplyError) as error:
-        raise ClusterError(f"cannot connect to {connector.place}: {connector.why_not(error)}") from None
+        raise ClusterError(f"cannot connect to {connector.server_label}: {connector.why_not(error)}") from None
 
 
 async def _read_status(wire: Wire) -> bytes | ReplyError:

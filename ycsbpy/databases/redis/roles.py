@@ -53,7 +53,7 @@ def master_of(info: Mapping[str, str]) -> str:
     return printable(address_text(info.get("master_host", ""), int(info["master_port"])))
 
 
-def refuse_sentinel(place: str, info: Mapping[str, str]) -> None:
+def refuse_sentinel(address: str, info: Mapping[str, str]) -> None:
     """Raise ``NotSupportedError`` if the ``INFO`` fields show that the server is a Sentinel."""
     if "sentinel_masters" not in info:
         return
@@ -67,4 +67,4 @@ def refuse_sentinel(place: str, info: Mapping[str, str]) -> None:
         advice = f"set redis.addr to its master, {' or '.join(masters[:_MAX_LISTED_MASTERS])}"
     if len(masters) > _MAX_LISTED_MASTERS:
         advice += f" or one of {len(masters) - _MAX_LISTED_MASTERS:,} more"
-    raise NotSupportedError(f"{place} is a Sentinel, which stores no records; {advice}")
+    raise NotSupportedError(f"{address} is a Sentinel, which stores no records; {advice}")

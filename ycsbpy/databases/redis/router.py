@@ -162,22 +162,22 @@ class Router:
         if len(commands) == 1:
             return [await self.send(if_lost, *commands[0])]
         replies: list[Any] = [None] * len(commands)
-        places: dict[Server, list[int]] = {}
-        for place, (key, _) in enumerate(commands):
-            places.setdefault(self.owner(key), []).append(place)
+        indexes: dict[Server, list[int]] = {}
+        for index, (key, _) in enumerate(commands):
+            indexes.setdefault(self.owner(key), []).append(index)
 
         async def send_to(server: Server) -> None:
-            pipeline = [commands[place][1] for place in places[server]]
+            pipeline = [commands[index][1] for index in indexes[server]]
             response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
-            for number, place in enumerate(places[server]):
-                replies[place] = response if isinstance(response, Result) else response[number]
-                if type(replies[place]) in _FAILURES:
-                    replies[place] = await self._follow_redirects(if_lost, commands[place], server, replies[place])
+            for number, index in enumerate(indexes[server]):
+                replies[index] = response if isinstance(response, Result) else response[number]
+                if type(replies[index]) in _FAILURES:
+                    replies[index] = await self._follow_redirects(if_lost, commands[index], server, replies[index])
 
-        if len(places) == 1:
-            await send_to(*places)
+        if len(indexes) == 1:
+            await send_to(*indexes)
         else:
-            await asyncio.gather(*map(send_to, places))
+            await asyncio.gather(*map(send_to, indexes))
         return replies
 
     def owner(self, key: bytes) -> Server:
@@ -228,7 +228,7 @@ class Router:
             reply = response if isinstance(response, Result) else response[-1]
         if isinstance(reply, ReplyError) and (failure := refusal(reply)):
             if self.renewals.is_sign(failure):
-                self.renewals.record_failover_error(server.connector.place, failure.detail)
+                self.renewals.record_failover_error(server.connector.server_label, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))
         if isinstance(reply, Result):
             self.suspect_failover()
@@ -262,7 +262,7 @@ class Router:
                 errors.append(error)
                 continue
             if not ranges:
-                errors.append(ClusterError(f"{server.connector.place}: its cluster has no slots yet"))
+                errors.append(ClusterError(f"{server.connector.server_label}: its cluster has no slots yet"))
                 continue
             for first, last, master, *replicas in ranges:
                 nodes = [self._named_by(server, (host or b"").decode(), port) for host, port, *_ in (master, *replicas)]

@@ -69,9 +69,9 @@ class CommandInfo:
     """The uppercase command name, including any subcommand, such as ``SCRIPT LOAD``."""
     only_reads: bool = False
     blocks: bool = False
-    key_place: int = 0
+    key_index: int = 0
     """The argument index of the first key. 0 if there is no key, or if the key follows ``key_mark``."""
-    key_count_place: int = 0
+    key_count_index: int = 0
     """The argument index of ``numkeys``, as in ``EVAL``. 0 if there is no such argument."""
     key_mark: bytes = b""
 
@@ -94,15 +94,15 @@ class CommandInfo:
 
     def key_of(self, words: Words) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""
-        place = self.key_place
+        index = self.key_index
         if self.key_mark:
             capitals = [command_word(word).upper() for word in words]
-            place = capitals.index(self.key_mark) + 1 if self.key_mark in capitals else 0
-        if not 0 < place < len(words):
+            index = capitals.index(self.key_mark) + 1 if self.key_mark in capitals else 0
+        if not 0 < index < len(words):
             return None
-        if self.key_count_place and command_word(words[self.key_count_place]) == b"0":
+        if self.key_count_index and command_word(words[self.key_count_index]) == b"0":
             return None
-        return command_word(words[place])
+        return command_word(words[index])
 
 
 class CommandTable:
@@ -140,14 +140,14 @@ class CommandTable:
         return info
 
     def _add(self, entries: Sequence[Any]) -> None:
-        for name, _arity, flags, key_place, *further in entries:
+        for name, _arity, flags, key_index, *further in entries:
             _tips, key_specifications, subcommands, *_ = further[3:] or (None, None, None)  # since Redis 7
-            info = CommandInfo(_name(name).replace("|", " "), b"readonly" in flags, b"blocking" in flags, key_place)
+            info = CommandInfo(_name(name).replace("|", " "), b"readonly" in flags, b"blocking" in flags, key_index)
             if info.name in _CHANGE_NOTHING:
                 info = replace(info, only_reads=True)
             if info.is_script:
-                info = replace(info, key_place=3, key_count_place=2)
-            elif key_specifications and not key_place:
+                info = replace(info, key_index=3, key_count_index=2)
+            elif key_specifications and not key_index:
                 info = _with_movable_key(info, _as_dict(key_specifications[0]))
             self._infos[info.name] = info
             if subcommands:
@@ -218,10 +218,10 @@ def _name(word: object) -> str:
 def _guess_info(name: str) -> CommandInfo:
     """Guess the properties of a command that the server has not listed. A wrong key only costs a cluster redirect."""
     if name in _SCRIPTS:
-        return CommandInfo(name, only_reads=name.endswith("_RO"), key_place=3, key_count_place=2)
+        return CommandInfo(name, only_reads=name.endswith("_RO"), key_index=3, key_count_index=2)
     if name in _CHANGE_NOTHING:
         return CommandInfo(name, only_reads=True)
-    return CommandInfo(name, only_reads=name in _USUAL_READS, key_place=1)
+    return CommandInfo(name, only_reads=name in _USUAL_READS, key_index=1)
 
 
 def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> CommandInfo:
@@ -231,7 +231,7 @@ def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> Com
         return replace(info, key_mark=search[b"keyword"].upper())
     if b"index" in search and b"keynumidx" in keys:
         first = search[b"index"]
-        return replace(info, key_place=first + keys[b"firstkey"], key_count_place=first + keys[b"keynumidx"])
+        return replace(info, key_index=first + keys[b"firstkey"], key_count_index=first + keys[b"keynumidx"])
     return info
 
 

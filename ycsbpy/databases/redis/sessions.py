@@ -142,7 +142,7 @@ class RedisSessions(Sessions):
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{CANNOT_WRITE}; {advice}")
-        reads_key = info.only_reads and info.key_place > 0 and not info.is_script
+        reads_key = info.only_reads and info.key_index > 0 and not info.is_script
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):
             self.known_marks[words[0]] = command
@@ -369,7 +369,7 @@ class RedisSession(Session):
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
                 self._writes -= command.writes
             if (refused := refusal(error)) is not None and sessions.router.renewals.is_sign(refused):
-                sessions.router.renewals.record_failover_error(part.server.connector.place, refused.detail)
+                sessions.router.renewals.record_failover_error(part.server.connector.server_label, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
@@ -425,15 +425,15 @@ def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[
     """Return the replies with each ``QUEUED`` replaced by that command's result from ``EXEC``."""
     results = list(replies)
     for unit in _units(names):
-        queued = [place for place in range(unit.start + 1, unit.stop - 1) if replies[place] == b"QUEUED"]
+        queued = [index for index in range(unit.start + 1, unit.stop - 1) if replies[index] == b"QUEUED"]
         of_exec = replies[unit.stop - 1]
         if queued and isinstance(of_exec, list) and len(of_exec) == len(queued):
             results[unit.stop - 1] = None
-            for place, result in zip(queued, of_exec, strict=True):
-                results[place] = result
+            for index, result in zip(queued, of_exec, strict=True):
+                results[index] = result
         elif isinstance(of_exec, Exception):
-            for place in queued:
-                results[place] = of_exec
+            for index in queued:
+                results[index] = of_exec
     return results
 
 

@@ -67,7 +67,7 @@ class Channels(Connector[SqlChannel]):
     def __init__(self, dialect: Dialect, adapter: ServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
         self._dialect, self._adapter, self._clients = dialect, adapter, clients
-        self.place, self.seconds, self.renewals = dialect.place, dialect.seconds, dialect.renewals
+        self.server_label, self.seconds, self.renewals = dialect.server_label, dialect.seconds, dialect.renewals
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
         """A heap of reusable connection numbers. The number determines the server, so a new connection takes the
@@ -134,7 +134,7 @@ class Channels(Connector[SqlChannel]):
     def is_open(self, connection: SqlChannel) -> bool:
         return connection.is_open
 
-    def place_of(self, connection: SqlChannel) -> str:
+    def server_label_of(self, connection: SqlChannel) -> str:
         return connection.server
 
     # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything. It has an

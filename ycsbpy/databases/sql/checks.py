@@ -73,7 +73,9 @@ class Checks:
     async def _check(self) -> None:
         operations = self._operations()
         if self.dialect.only_reads and operations - {"READ", "SCAN"}:
-            raise UsageError(f"{self.dialect.place} is read-only, and this workload writes; connect to the primary")
+            raise UsageError(
+                f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
+            )
         layout = await self.catalog.look_at(self.intent.table)
         is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.max_key_bytes)
         is_new = is_replaced or not layout.exists
@@ -134,7 +136,9 @@ class Checks:
             if refusal is not None and refusal.error == NOT_ALLOWED:
                 lacking.append(right)
             elif refusal is not None and refusal.error in _ONLY_READS:
-                raise UsageError(f"{self.dialect.place} is read-only, and this workload writes: {refusal.detail}")
+                raise UsageError(
+                    f"{self.dialect.server_label} is read-only, and this workload writes: {refusal.detail}"
+                )
         if lacking:
             user, rights = printable(self.dialect.login.user), ", ".join(lacking)
             raise UsageError(

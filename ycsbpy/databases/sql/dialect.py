@@ -74,7 +74,7 @@ class SqlConnection(ABC):
     ``check_committed``.
     """
 
-    place: str
+    server_label: str
     """The server's label, for messages."""
     _has_begun = False
 
@@ -184,7 +184,7 @@ class Dialect(Connector[SqlConnection]):
 
     def call_it(self, name: str) -> None:
         """Set the server's product name for messages."""
-        self._name, self.place = name, f"{name} at {self.address}"
+        self._name, self.server_label = name, f"{name} at {self.address}"
 
     def connections_for(self, clients: int) -> int:
         """Return the number of connections to open: one per client, and in an unsharded run at least one per server."""
@@ -204,20 +204,20 @@ class Dialect(Connector[SqlConnection]):
 
     async def connect(self) -> SqlConnection:
         host, port = next(self._turns)
-        place = self.place_at(host, port)
+        server_label = self.server_label_at(host, port)
         try:
             with self.trying(host, port):
                 connection = await self._connect_securely(host, port)
         except Exception as error:
-            raise ClusterError(f"cannot connect to {place}: {self.why_not(error)}") from error
-        connection.place = place
+            raise ClusterError(f"cannot connect to {server_label}: {self.why_not(error)}") from error
+        connection.server_label = server_label
         return connection
 
-    def place_at(self, host: str, port: int) -> str:
+    def server_label_at(self, host: str, port: int) -> str:
         return f"{self._name} at {self.socket or address_text(host, port)}"
 
-    def place_of(self, connection: SqlConnection) -> str:
-        return connection.place
+    def server_label_of(self, connection: SqlConnection) -> str:
+        return connection.server_label
 
     @contextmanager
     def trying(self, host: str, port: int) -> Iterator[None]:
@@ -227,7 +227,7 @@ class Dialect(Connector[SqlConnection]):
         except (Exception, asyncio.CancelledError) as error:
             if len(self.addresses) > 1:
                 reason = self.why_not(error) if isinstance(error, Exception) else "no response"
-                connection_log().left_out(self.place_at(host, port), reason)
+                connection_log().left_out(self.server_label_at(host, port), reason)
             raise
 
     async def _connect_securely(self, host: str, port: int) -> SqlConnection:

@@ -29,7 +29,7 @@ class SqlAdapter(ServerAdapter):
 
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
-        self.place, self.seconds = self._dialect.place, self._dialect.login.seconds
+        self.server_label, self.seconds = self._dialect.server_label, self._dialect.login.seconds
         self.connect_seconds = self._dialect.seconds
         self.renewals = self._dialect.renewals
         # With several servers, clients must share their connections to spread the load evenly.

@@ -44,7 +44,7 @@ class StatementAdapter(ServerAdapter):
     def __init__(self, work: SingleStatements, records: ServerAdapter, channels: Channels, syntax: Syntax) -> None:
         self._work, self._records, self._channels, self._syntax = work, records, channels, syntax
         self.codec = f"{records.codec} statements"
-        self.place, self.seconds = records.place, records.seconds
+        self.server_label, self.seconds = records.server_label, records.seconds
         self.connect_seconds, self.renewals = records.connect_seconds, records.renewals
         self.dedicated_threads_per_core = records.dedicated_threads_per_core
         self._names = {text: name_of(text) for text in _find_statements(work)}
@@ -97,7 +97,7 @@ class StatementAdapter(ServerAdapter):
         if not error.is_script_error:
             return error.result
         self._script_errors.add(error.result.error)
-        return error.result._replace(detail=f"{self._work.place}: {error.result.detail}")
+        return error.result._replace(detail=f"{self._work.source_location}: {error.result.detail}")
 
     def is_script_error(self, error: str) -> bool:
         return error in self._script_errors
@@ -109,7 +109,7 @@ class StatementAdapter(ServerAdapter):
             return sum(counts[name] for counts in counted)
 
         if new_evictions := total("evictions") - self._logged_evictions:
-            self._channels.displaced(self.place, new_evictions)
+            self._channels.displaced(self.server_label, new_evictions)
             self._logged_evictions += new_evictions
         if not total("calls"):
             return {}
@@ -130,7 +130,11 @@ class StatementAdapter(ServerAdapter):
     def _by_name(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
         text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
         name = self._names.get(text) or name_of(text)
-        return {name: StatementCounts(counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._work.place,))}
+        return {
+            name: StatementCounts(
+                counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._work.source_location,)
+            )
+        }
 
 
 def _find_statements(work: SingleStatements) -> list[str]:

@@ -140,7 +140,7 @@ class SqlSessions(Sessions):
 
     async def connect(self, clients: int) -> None:
         if self.dialect.has_pooler and self._channels.set_up is not None:
-            connection_log().pooler_with_settings = self.dialect.place
+            connection_log().pooler_with_settings = self.dialect.server_label
         if self._channels.may_have_settings:  # only some of the clients would get them
             self._channels.may_have_settings = False
             self.pool.close()

@@ -52,10 +52,10 @@ class TidbLeftover(MysqlLeftover):
             raise
 
     async def _find_and_kill(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
-        is_same_place = reached.port_and_host == session.port_and_host
-        if is_same_place and reached.process == session.process:
+        is_same_address = reached.port_and_host == session.port_and_host
+        if is_same_address and reached.process == session.process:
             return await _kill(connection, session, _OF_NODE)
-        has_restarted = is_same_place and not session.port_and_host.endswith(_HIDDEN_HOST)
+        has_restarted = is_same_address and not session.port_and_host.endswith(_HIDDEN_HOST)
         if ":" not in session.client:  # the clients of a Unix socket all have the same address
             return has_restarted
         clients_here = await _clients_here(connection, session)

@@ -58,7 +58,7 @@ class TikvDatabase(Database):
             settings = given.settings  # type: ignore[union-attr]
         self._own_settings = settings
         self.tikv = self._own_settings or choice.tikv or TikvSettings.from_config(config)
-        self._place: tuple[str, str] | None = None
+        self._discovered_pd: tuple[str, str] | None = None
         """The discovered PD addresses, and how they were found."""
 
     # -- without a server
@@ -100,7 +100,7 @@ class TikvDatabase(Database):
         return f"PD at {','.join(self.tikv.pd)}" if self.is_named else "on the cluster that is found when it runs"
 
     def placed(self, config: Config) -> Config:
-        return config if self._place is None else config.with_value("tikv.pd", *self._place)
+        return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
     def for_other_loop(self) -> Database:
         return self if self._own_settings is None else TikvDatabase(_PYTHON, self.config, settings=self.tikv)
@@ -111,7 +111,7 @@ class TikvDatabase(Database):
     async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
         async with cluster_for(self.config, self.tikv, say, may_start=may_start) as cluster:
             self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
-            self._place = cluster.info["pd"], cluster.info["kind"]
+            self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
             self._take(self.config, self._own_settings or cluster.tikv)
             yield
 
@@ -160,10 +160,10 @@ class TikvDatabase(Database):
         await check_room_to_write(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
 
     def drop_prompt(self, *, all_keys: bool) -> str:
-        table, place = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
+        table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
         if all_keys:
-            return f'Delete all keys that begin with "{table}:" from {place}?'
-        return f"Delete the table {table} from {place}?"
+            return f'Delete all keys that begin with "{table}:" from {cluster}?'
+        return f"Delete the table {table} from {cluster}?"
 
     # -- writing
 
@@ -203,7 +203,7 @@ class TikvDatabase(Database):
     @contextmanager
     def shown(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also feeds the playground's web page, if the cluster is this user's playground."""
-        home = None if self._place is None else playground_at(self.tikv.pd)
+        home = None if self._discovered_pd is None else playground_at(self.tikv.pd)
         if home is None:
             yield observer
             return

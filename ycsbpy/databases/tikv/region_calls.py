@@ -393,9 +393,9 @@ class RegionCalls:
         return self._lookup
 
     def _cached_region(self, key: bytes) -> RegionRoute | None:
-        place = bisect.bisect_right(self._starts, key) - 1
-        if place >= 0:
-            known = self._regions[self._starts[place]]
+        index = bisect.bisect_right(self._starts, key) - 1
+        if index >= 0:
+            known = self._regions[self._starts[index]]
             if not known.end or key < known.end:
                 return known
         return None

@@ -80,7 +80,7 @@ async def transaction_signs(
         if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
             return Signs(f"a Region begins at the encoded key {_key_for_message(bound)}")
         regions.sort(key=_order)
-        to_scan = [region for place, region in enumerate(regions) if place < _SCANS or _may_hold_txn_data(region)]
+        to_scan = [region for index, region in enumerate(regions) if index < _SCANS or _may_hold_txn_data(region)]
         signs = await _scan_all(calls, to_scan, began + _SEARCH_S, began + seconds)
         with suppress(UnimplementedError):
             if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
@@ -126,10 +126,10 @@ def _order(region: Bounds) -> tuple[bool, int]:
 async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, latest: float) -> Signs:
     loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_AT_ONCE)
 
-    async def scan(place: int, region: Bounds) -> Signs:
+    async def scan(index: int, region: Bounds) -> Signs:
         async with slots:
             deadline = latest if _may_hold_txn_data(region) else soon
-            if place < _ALWAYS:
+            if index < _ALWAYS:
                 deadline = max(deadline, loop.time() + 3 * _SEARCH_S)
             try:
                 if loop.time() < deadline:

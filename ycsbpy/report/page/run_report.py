@@ -152,7 +152,7 @@ def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
     for column in columns:
         for row, glance, cell in zip(rows, glances, column.cells, strict=True):
             row.append(f'<span class="bad">{cell}</span>' if column.counts_errors and glance.failed else cell)
-    extra = [place for place, column in enumerate(columns, 1) if column.is_extra]
+    extra = [index for index, column in enumerate(columns, 1) if column.is_extra]
     return table(["Operation", *(column.title for column in columns)], rows, kind="operations", rare=extra)
 
 

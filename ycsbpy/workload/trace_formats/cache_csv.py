@@ -76,14 +76,14 @@ class CacheCsv(LineFormat):
     def __init__(self, name: str, columns: Sequence[str], separator: str, *, has_header: bool = False) -> None:
         self.name, self.has_header = name, has_header
         self._columns, self._separator = [column.strip() for column in columns], separator
-        places = {_meaning(column): place for place, column in enumerate(columns)}
-        self._key, self._op = places["key"], places["op"]
-        self._time = self._column(places.get("optime"), self._seconds)
-        self._size = self._column(places.get("size"), partial(_whole, maximum=MAX_ROW_BYTES))
-        self._key_size = self._column(places.get("keysize"), partial(_whole, maximum=MAX_KEY_BYTES))
-        self._ttl = self._column(places.get("ttl"), partial(_whole, maximum=MAX_TTL))
-        self._count = self._column(places.get("opcount"), partial(_whole, maximum=_MAX_OP_COUNT, default=1))
-        self._has_times = "optime" in places
+        indexes = {_meaning(column): index for index, column in enumerate(columns)}
+        self._key, self._op = indexes["key"], indexes["op"]
+        self._time = self._column(indexes.get("optime"), self._seconds)
+        self._size = self._column(indexes.get("size"), partial(_whole, maximum=MAX_ROW_BYTES))
+        self._key_size = self._column(indexes.get("keysize"), partial(_whole, maximum=MAX_KEY_BYTES))
+        self._ttl = self._column(indexes.get("ttl"), partial(_whole, maximum=MAX_TTL))
+        self._count = self._column(indexes.get("opcount"), partial(_whole, maximum=_MAX_OP_COUNT, default=1))
+        self._has_times = "optime" in indexes
 
     def requests(self, line: str, number: int) -> list[Request]:
         cells = _cells(line, self._separator)
@@ -103,20 +103,20 @@ class CacheCsv(LineFormat):
             raise _unexpected(self._columns[self._key], cells[self._key], "a string")
         cells.append("")  # the cell of each column that this trace does not have
         time, size, key_size, ttl, count = self._time, self._size, self._key_size, self._ttl, self._count
-        key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.place]], _PADDING)
+        key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.index]], _PADDING)
         request = Request(
-            time[cells[time.place]], kind, checked_key(key), size[cells[size.place]], ttl[cells[ttl.place]]
+            time[cells[time.index]], kind, checked_key(key), size[cells[size.index]], ttl[cells[ttl.index]]
         )
-        return [request] * count[cells[count.place]]
+        return [request] * count[cells[count.index]]
 
     def warnings(self) -> list[str]:
         unknown = [column for column in self._columns if _meaning(column) not in _KNOWN]
         return [f"unknown columns are ignored: {listed(unknown)}"] if unknown else []
 
-    def _column(self, place: int | None, parse: Callable[[str, str], _Number]) -> _Column[_Number]:
-        if place is None:
+    def _column(self, index: int | None, parse: Callable[[str, str], _Number]) -> _Column[_Number]:
+        if index is None:
             return _Column(-1, partial(parse, ""))
-        return _Column(place, partial(parse, self._columns[place]))
+        return _Column(index, partial(parse, self._columns[index]))
 
     def _seconds(self, column: str, cell: str) -> float | None:
         if not self._has_times:
@@ -135,10 +135,10 @@ class CacheCsv(LineFormat):
 class _Column(dict[str, _Number]):
     """Parses the numbers of one CSV column on lookup, and caches them because traces repeat their values."""
 
-    __slots__ = ("_parse", "place")
+    __slots__ = ("_parse", "index")
 
-    def __init__(self, place: int, parse: Callable[[str], _Number]) -> None:
-        self.place, self._parse = place, parse
+    def __init__(self, index: int, parse: Callable[[str], _Number]) -> None:
+        self.index, self._parse = index, parse
 
     def __missing__(self, cell: str) -> _Number:
         number = self._parse(cell)

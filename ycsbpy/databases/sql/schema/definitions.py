@@ -57,8 +57,8 @@ async def find_definitions(texts: Sequence[str], objects: Objects) -> Definition
             return False
         return all(map(_matches, (action.name, action.table, action.schema), (found.name, found.table, found.schema)))
 
-    places = schemas | {each.name if each.family == "schema" else each.schema for each in named}
-    existing = await objects.find({each.family for each in named}, [""], places - {""})
+    all_schemas = schemas | {each.name if each.family == "schema" else each.schema for each in named}
+    existing = await objects.find({each.family for each in named}, [""], all_schemas - {""})
     return Definitions(
         created=[found for found in existing if any(is_named(found, each) for each in creations)],
         renamed=[found for found in existing if any(is_named(found, each) for each in new_names)],

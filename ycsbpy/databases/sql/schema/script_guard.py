@@ -421,5 +421,5 @@ def _checksum(statement: Statement) -> str:
 
 
 def _refusal(statement: Statement, reason: str, *, is_script: bool) -> ScriptRefusedError:
-    place = f"nothing of the script was sent, because its line {statement.step.line}" if is_script else "a statement"
-    return ScriptRefusedError(printable(f"{place} {reason}", 600))
+    subject = f"nothing of the script was sent, because its line {statement.step.line}" if is_script else "a statement"
+    return ScriptRefusedError(printable(f"{subject} {reason}", 600))

@@ -22,7 +22,7 @@ __all__ = [
     "Effect",
     "Mark",
     "Parsed",
-    "Place",
+    "PlaceholderContext",
     "Syntax",
     "cache_size_for",
     "calls_procedure",
@@ -67,7 +67,7 @@ class Parsed(NamedTuple):
     returns_changed: bool
 
 
-class Place(Enum):
+class PlaceholderContext(Enum):
     """The syntactic context of a placeholder."""
 
     COMPARED = auto()
@@ -85,7 +85,7 @@ class Mark(NamedTuple):
     value: int
     start: int
     end: int
-    place: Place
+    context: PlaceholderContext
     width: int = 0
     """The number of compared columns if the placeholder is alone in ``IN (…)``, otherwise 0."""
     end_of_list: int = 0
@@ -166,9 +166,9 @@ def find_marks(text: str, syntax: Syntax) -> list[Mark]:
     marks = []
     for at, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
-            mark = Mark(int(piece["mark"]) - 1, piece.start(), piece.end(), _place(names, at))
-            if mark.place in (Place.IN, Place.NOT_IN):
-                operator = at - (3 if mark.place is Place.NOT_IN else 2)
+            mark = Mark(int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, at))
+            if mark.context in (PlaceholderContext.IN, PlaceholderContext.NOT_IN):
+                operator = at - (3 if mark.context is PlaceholderContext.NOT_IN else 2)
                 mark = mark._replace(width=_width(names, operator - 1), end_of_list=pieces[at + 1].end())
             marks.append(mark)
     return marks
@@ -185,22 +185,22 @@ def split_pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
     yield from _SIGN.finditer(text, end)
 
 
-def _place(names: Sequence[str], at: int) -> Place:
+def _placeholder_context(names: Sequence[str], at: int) -> PlaceholderContext:
     third, second, before, after = (
         names[near] if 0 <= near < len(names) else "" for near in (at - 3, at - 2, at - 1, at + 1)
     )
     if (second, before, after) == ("in", "(", ")"):
-        return Place.NOT_IN if third == "not" else Place.IN
+        return PlaceholderContext.NOT_IN if third == "not" else PlaceholderContext.IN
     ends_operand = after in ("", ")", ",", ";") or after.isalpha()
     if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISONS))) or after == "+":
-        return Place.IN_SUM
+        return PlaceholderContext.IN_SUM
     is_right_side = ends_operand and (before in (*COMPARISONS, "between") or (third, before) == ("between", "and"))
     is_left_side = before in _BEFORE_CONDITIONS and after in COMPARISONS
     is_item = before in ("(", ",") and after in (",", ")")
     before_list = names[max(0, _opening(names, at) - 1)] if is_item else ""
     if is_right_side or is_left_side or before_list == "in":
-        return Place.COMPARED
-    return Place.IN_SUM if before_list in _FUNCTIONS_WITH_INTERVALS else Place.ELSEWHERE
+        return PlaceholderContext.COMPARED
+    return PlaceholderContext.IN_SUM if before_list in _FUNCTIONS_WITH_INTERVALS else PlaceholderContext.ELSEWHERE
 
 
 def _opening(names: Sequence[str], inside: int) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
-from ycsbpy.databases.sql.statements.parsing import Place, find_marks, parse, refuse_unsupported
+from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_marks, parse, refuse_unsupported
 from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.shapes import Shapes
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Preparation", "check_call"]
 
-_COMPARED = (Place.COMPARED, Place.IN, Place.NOT_IN)
+_COMPARED = (PlaceholderContext.COMPARED, PlaceholderContext.IN, PlaceholderContext.NOT_IN)
 
 
 def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
@@ -74,7 +74,7 @@ class Preparation:
             return None
         if text in self._known_types:
             return self._known_types[text]
-        elsewhere = {mark.value for mark in find_marks(text, self._syntax) if mark.place not in _COMPARED}
+        elsewhere = {mark.value for mark in find_marks(text, self._syntax) if mark.context not in _COMPARED}
         compared = set(parsed.order) - elsewhere
         types = MarkTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
         self._known_types[text] = types

@@ -127,16 +127,16 @@ def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bo
 
     With ``keeps_hints``, a segment can begin with an optimizer hint, which is where pg_hint_plan expects one.
     """
-    delimiter, place, depth = ";", 0, 0
+    delimiter, offset, depth = ";", 0, 0
     start: int | None = None
     words: list[str] = []
-    while piece := _pieces(syntax, delimiter).search(text, place):
-        place = piece.end()
+    while piece := _pieces(syntax, delimiter).search(text, offset):
+        offset = piece.end()
         if piece["unended"]:
             line = text.count("\n", 0, piece.start()) + 1
             raise ScriptRefusedError(f"db.sql: line {line} of the SQL: no end is found for {printable(piece[0], 30)}")
         if piece["command"] and syntax.is_mysql and words:  # it is a column of that name
-            place = piece.start("delimiter")
+            offset = piece.start("delimiter")
         elif piece["command"] and syntax.is_mysql:
             commands.append(piece[0])
             delimiter = piece["delimiter"]

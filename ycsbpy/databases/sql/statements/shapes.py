@@ -15,7 +15,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.statements.mysql_zones import find_marks_in_utc
-from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, Place
+from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderContext
 from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS, MICROSECOND
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ class Shapes:
         self._text, self._marks, self._is_mysql, self._make = text, marks, syntax.is_mysql, make
         self._widths = {mark.value: mark.width for mark in marks if mark.width}
         conditions = [range(*found.span()) for found in _CONDITION.finditer(text)]
-        compared = (mark for mark in marks if mark.place is Place.COMPARED)
+        compared = (mark for mark in marks if mark.context is PlaceholderContext.COMPARED)
         self._in_conditions = [mark.value for mark in compared if any(mark.start in each for each in conditions)]
         self._known: dict[tuple[Shape, ...], _Shaped] = {}
         self._marks_in_utc: set[int] | None = None
@@ -169,7 +169,7 @@ class Shapes:
     def _rest_of_empty_list(self, nulls: str, mark: Mark) -> str:
         """Build the SQL after ``IN (`` for an empty list, which SQL does not allow. The equivalent condition lets the
         server skip reading the table."""
-        if mark.place is Place.NOT_IN:
+        if mark.context is PlaceholderContext.NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
@@ -189,7 +189,7 @@ def _use_at(mark: Mark, shape: Shape) -> tuple[_Use, Sequence[str]]:
     arithmetic, an interval is sent as a ``TIME``."""
     if isinstance(shape, tuple) and mark.width:
         return _Use.ITEMS, [_MOMENT if form == _MOMENT else _PLAIN for form in shape]
-    if shape == _INTERVAL and mark.place is Place.IN_SUM:
+    if shape == _INTERVAL and mark.context is PlaceholderContext.IN_SUM:
         return _Use.MICROSECONDS, [_INTERVAL]
     return _Use.WHOLE, [_MOMENT if shape == _MOMENT else _PLAIN]
 
