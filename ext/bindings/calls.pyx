@@ -61,12 +61,12 @@ cdef inline bint is_awaited(Call* call) noexcept:
 
 
 cdef inline object key_of(Call* call, size_t row):
-    cdef string* key = &call.room[row].key
+    cdef string* key = &call.row_buffer[row].key
     return PyBytes_FromStringAndSize(key.data() + call.prefix_size, key.size() - call.prefix_size)
 
 
 cdef inline object value_of(Call* call, size_t row):
-    return <bytes> call.room[row].value if call.room[row].exists else None
+    return <bytes> call.row_buffer[row].value if call.row_buffer[row].exists else None
 
 
 @cython.final
@@ -88,7 +88,7 @@ cdef class _Pending(_Future):
             return call.has_swapped, value_of(call, 0)
         if self.shape == VALUES:
             for row in range(call.count):
-                if call.room[row].exists:
+                if call.row_buffer[row].exists:
                     self.own[key_of(call, row)] = value_of(call, row)
             return self.own
         if self.shape == NOTHING:

@@ -132,15 +132,15 @@ cdef class Channel:
         self.send_output()
 
     def _receive(self):
-        cdef char[READ_SIZE] room
+        cdef char[READ_SIZE] buffer
         cdef Py_ssize_t arrived = READ_SIZE
         try:
             # The event loop reports what is left in the socket, but not what is left in TLS.
             while self.is_open and arrived == READ_SIZE:
-                arrived = self.stream.read_into(room, READ_SIZE)
+                arrived = self.stream.read_into(buffer, READ_SIZE)
                 if arrived < 0:
                     raise RuntimeError(self.stream.problem().decode("utf-8", "replace"))
-                self.offer(string_view(room, arrived))
+                self.offer(string_view(buffer, arrived))
         except OverflowError:
             return self.lose("result_too_large", f"a result has more than {self.max_message_bytes >> 20} MiB")
         except RuntimeError as error:

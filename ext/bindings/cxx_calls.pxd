@@ -51,7 +51,7 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         bool expects_value
         bool has_swapped
         size_t number
-        vector[CallRow] room
+        vector[CallRow] row_buffer
         string start
         string end
         string expected

@@ -176,7 +176,7 @@ cdef extern from "common/generators/operation_source.hpp" namespace "ycsbpy" nog
         CxxOperationSource(const CxxOperationSource&) except +
         void draw(Domain, uint64_t, CxxOperation&) except +
         void draw_as(OpKind, Domain, uint64_t, CxxOperation&) except +
-        size_t key_room()
+        size_t key_buffer_size()
         size_t write_key(uint64_t, char*)
         char* write_value(const CxxOperation&, const ValuePlan&, string_view, char*)
         void seed_values(uint64_t)

@@ -52,6 +52,6 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         int64_t put(OperationBlock&) except +
         void close() except +
         bool is_full() except +
-        int room_fd()
+        int free_space_fd()
         bool is_used_up() except +
         uint64_t key_waits() except +

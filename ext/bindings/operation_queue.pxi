@@ -203,8 +203,8 @@ cdef class OperationQueue:
     def is_full(self):
         return dereference(self._queue).is_full()
 
-    def room_fd(self):
-        return dereference(self._queue).room_fd()
+    def free_space_fd(self):
+        return dereference(self._queue).free_space_fd()
 
     def is_used_up(self):
         return dereference(self._queue).is_used_up()

@@ -143,7 +143,7 @@ cdef class OperationSource:
     cdef tuple _one_field  # (name,) for each field: `fields` of operations that read one field
     cdef object _all_fields  # `fields` of operations that read all fields
     cdef dict _row  # template with all fields; copying it is faster than building a dict
-    cdef size_t _key_room
+    cdef size_t _key_buffer_size
 
     def __init__(
         self,
@@ -205,7 +205,7 @@ cdef class OperationSource:
         self._one_field = tuple((name,) for name in self._names)
         self._all_fields = self._names if readallfieldsbyname else None
         self._row = dict.fromkeys(self._names)
-        self._key_room = dereference(self._source).key_room()
+        self._key_buffer_size = dereference(self._source).key_buffer_size()
 
     cdef CxxOperationSource* checked(self) except NULL:
         if self._source == NULL:
@@ -224,7 +224,7 @@ cdef class OperationSource:
         other._one_field = self._one_field
         other._all_fields = self._all_fields
         other._row = self._row
-        other._key_room = self._key_room
+        other._key_buffer_size = self._key_buffer_size
         return other
 
     def seed_values(self, uint64_t seed):
@@ -261,8 +261,8 @@ cdef class OperationSource:
         cdef char room[128]
         cdef vector[char] more
         cdef char* out = room
-        if self._key_room > sizeof(room):
-            more.resize(self._key_room)
+        if self._key_buffer_size > sizeof(room):
+            more.resize(self._key_buffer_size)
             out = more.data()
         cdef size_t size = dereference(self._source).write_key(record, out)
         return PyBytes_FromStringAndSize(out, size)

@@ -63,7 +63,7 @@ class Rig {
         CHECK(_session->takes_call() && !_is_waiting);
         _client.batch = std::make_shared<engine::Batch>();
         _client.batch->begin(rows);
-        std::string room(_source.key_room(), '\0');
+        std::string room(_source.key_buffer_size(), '\0');
         for (engine::BatchRow& row : _client.batch->rows) {
             _source.draw_as(kind, Domain::run, _drawn++, row.op);
             row.key.assign(room.data(), _source.write_key(row.op.record, room.data()));

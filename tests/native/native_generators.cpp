@@ -152,7 +152,7 @@ void digits_are_those_of_printf() {
         numbers.push_back(random() >> (random() % 64));
     }
     for (const std::uint64_t number : numbers) {
-        char room[decimal::kRoom];
+        char room[decimal::kBufferBytes];
         const decimal::Digits digits(number);
         char* const end = digits.write(room);
         CHECK(std::string(room, end) == std::to_string(number) && digits.count() == std::to_string(number).size());
@@ -213,7 +213,7 @@ void operations_are_well_formed() {
                 CHECK(op.values.empty() || op.values.size() == 1 || op.values.size() == 10);
                 CHECK((op.scan_length != 0) == (op.kind == OpKind::scan) && op.scan_length <= 1000);
                 CHECK(op.reads || op.read_field == kAllFields || op.kind != OpKind::read);
-                std::vector<char> key(source.key_room());
+                std::vector<char> key(source.key_buffer_size());
                 const std::size_t key_size = source.write_key(op.record, key.data());
                 std::vector<char> row(OperationSource::row_size(op));
                 CHECK(source.write_row(op, {key.data(), key_size}, row.data()) == row.data() + row.size());

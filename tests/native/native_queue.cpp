@@ -94,7 +94,7 @@ class Trial {
             block.end_operation({.number = number, .rows = 1});
             if (_random() % 8 == 0) {
                 while (_queue.is_full()) {
-                    sleep_until_readable(_queue.room_fd());
+                    sleep_until_readable(_queue.free_space_fd());
                 }
                 _queue.put(block);
             }

@@ -65,9 +65,9 @@ class OperationQueue:
         """Signal that no more operations follow, so that the clients stop after the last one."""
 
     def is_full(self) -> bool:
-        """Return whether the queue is at its size limit. If so, ``room_fd`` becomes readable once a quarter is free."""
+        """Return whether the queue is at its size limit. If so, ``free_space_fd`` becomes readable once a quarter is free."""
 
-    def room_fd(self) -> int: ...
+    def free_space_fd(self) -> int: ...
     def is_used_up(self) -> bool:
         """Return whether a client has requested an operation beyond the last one."""
 

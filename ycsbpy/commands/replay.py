@@ -113,7 +113,7 @@ def replay_job(
         workload = ReplayWorkload(
             store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not holds.any_bytes
         )
-        config = _with_room(store, config, holds, database)
+        config = _fit_to_data_limits(store, config, holds, database)
         warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
@@ -147,7 +147,7 @@ def _check_size(store: TraceStore, config: Config) -> None:
         raise config.error("threadcount", lack)
 
 
-def _with_room(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
+def _fit_to_data_limits(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
     """Return the configuration with text columns widened to fit the trace's longest value.
 
     Raises ``NotSupportedError`` if a key or value exceeds the database's limits.

@@ -125,10 +125,12 @@ def few_clients(run: PhaseMetrics, *, knows_writes: bool = False) -> Finding | N
     is_behind = waited.ns >= run.service_ns or has_problem(summary.problems, Kind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(host.used >= FULL * host.cores for host in run.hosts):
         return None
-    has_room = True if run.hosts else None
+    has_capacity = True if run.hosts else None
     if run.time_in(*_QUEUES).ns > run.service_ns / 2:
-        has_room = False
-    finding = too_few_clients(summary, len(run.served), has_room=has_room, knows_writes=knows_writes or bool(run.hosts))
+        has_capacity = False
+    finding = too_few_clients(
+        summary, len(run.served), has_headroom=has_capacity, knows_writes=knows_writes or bool(run.hosts)
+    )
     return finding and replace(finding, explains_ns=waited.ns)
 
 

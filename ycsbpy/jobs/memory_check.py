@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import clash
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory, room_left
+from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, free_memory, lack_of_memory
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import DriverChoice
@@ -46,6 +46,6 @@ def _check_kept(job: Job, records: int, record_bytes: int) -> None:
     what = f"{records:,} records in the database {job.database}"
     if lack := lack_of_memory(what, size):
         raise job.config.error("recordcount", lack)
-    if size > _SMALL and size > (room := room_left()):
-        sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, room) / 2**30:,.2f} GiB are free"
+    if size > _SMALL and size > (free_bytes := free_memory()):
+        sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, free_bytes) / 2**30:,.2f} GiB are free"
         raise job.config.error("recordcount", f"{what} would need about {sizes}")

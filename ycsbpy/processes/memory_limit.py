@@ -14,7 +14,7 @@ from ycsbpy.errors import RunError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["COPIES_IN_FLIGHT", "Growth", "lack_of_memory", "memory_errors_in_one_line", "memory_limit", "room_left"]
+__all__ = ["COPIES_IN_FLIGHT", "Growth", "free_memory", "lack_of_memory", "memory_errors_in_one_line", "memory_limit"]
 
 COPIES_IN_FLIGHT = 4
 """The copies in memory of a record being written: its values, the row, the message, and the connection's buffer."""
@@ -35,7 +35,7 @@ def memory_limit() -> int:
     return min(limit for limit in limits if limit > 0)
 
 
-def room_left() -> int:
+def free_memory() -> int:
     """Return how many more bytes this process can allocate, minus a reserve for a clean shutdown."""
     limit = memory_limit()
     try:
@@ -75,7 +75,7 @@ class Growth:
         self._unchecked += size
         if self._unchecked >= _LOOK_EACH:
             self._unchecked = 0
-            if room_left() < size:
+            if free_memory() < size:
                 raise _Full(f"{self._what} is full")
 
 

@@ -120,12 +120,12 @@ def _operations(rows: Sequence[Glance], width: int) -> Table:
         table.add_column(title, justify="right", no_wrap=True)
     used = 4 + max((len(row.name) for row in rows), default=0)
     used += sum(2 + max(map(len, (title, *cells))) for title, cells in columns.items())
-    room = min(_MAX_SPARKLINE_POINTS, width - used)
-    drawn = room >= 13 and max((len(row.p99_over_time_ns) for row in rows), default=0) >= _MIN_SPARKLINE_POINTS
+    free_width = min(_MAX_SPARKLINE_POINTS, width - used)
+    drawn = free_width >= 13 and max((len(row.p99_over_time_ns) for row in rows), default=0) >= _MIN_SPARKLINE_POINTS
     if drawn:
         table.add_column("p99 over time", no_wrap=True)
     for row, *cells in zip(rows, *columns.values(), strict=True):
-        line = [Text(bars(over_time(row.p99_over_time_ns, room)), "cyan")] if drawn else []
+        line = [Text(bars(over_time(row.p99_over_time_ns, free_width)), "cyan")] if drawn else []
         table.add_row(f"  {row.name}", *cells, *line)
     return table
 

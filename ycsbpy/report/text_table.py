@@ -41,8 +41,8 @@ def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list
     rows = [[printable(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     gap = " " if (_WIDTH - sum(widths)) // len(widths) == 1 else "  "
-    room = _WIDTH - sum(widths[1:]) - len(gap) * len(widths)
-    widths[0] = max((len(row[0]) for row in rows if len(row[0]) <= room), default=0)
+    free_width = _WIDTH - sum(widths[1:]) - len(gap) * len(widths)
+    widths[0] = max((len(row[0]) for row in rows if len(row[0]) <= free_width), default=0)
     lines = []
     for first, *rest in rows:
         if not any(rest):

@@ -63,7 +63,7 @@ _NOTABLE_WRITES = 0.4
 _MANY_CALLS = 20
 """With this many calls or keys per operation, advice on clients is left to the final diagnosis."""
 _BEHIND_NS = 100_000_000
-_SPREAD, _SPREAD_WITH_ROOM = 2, 6
+_SPREAD, _QUEUEING_RATIO_WITH_HEADROOM = 2, 6
 """The ratio of median to minimum latency that indicates queueing. The higher one applies if server metrics show no
 queue."""
 _WITHOUT_TARGET = 4
@@ -83,11 +83,11 @@ def records_per_call(summary: Summary) -> float:
 
 
 def too_few_clients(
-    summary: Summary, stores: int = 1, *, has_room: bool | None = None, knows_writes: bool = False
+    summary: Summary, stores: int = 1, *, has_headroom: bool | None = None, knows_writes: bool = False
 ) -> Finding | None:
     """Return a finding that advises more clients, if there is evidence that they would help.
 
-    ``has_room`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``knows_writes`` is
+    ``has_headroom`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``knows_writes`` is
     whether the server measured what its writes wait for. The caller has already ruled out that the client was CPU-bound
     or that the target rate was met.
     """
@@ -98,7 +98,7 @@ def too_few_clients(
     busy = rate * mean_ns / NS_PER_SECOND if rate else _in_flight(summary)
     if busy < _ALL_BUSY * summary.clients:
         return None
-    if not _is_mostly_own(summary) and (is_unsteady(summary) or _may_queue(summary, stores, has_room=has_room)):
+    if not _is_mostly_own(summary) and (is_unsteady(summary) or _may_queue(summary, stores, has_headroom=has_headroom)):
         return None
     if has_slow_writes(summary) and not knows_writes:
         return None
@@ -209,15 +209,15 @@ def _reach(clients: int, service_ns: float, batch: float) -> str:
     return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {max_rate} per second"
 
 
-def _may_queue(summary: Summary, stores: int, *, has_room: bool | None) -> bool:
+def _may_queue(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:
     """Whether operations may be queueing in the cluster. The minimum latency is the baseline, because a phase starts
     with no queue."""
     if summary.clients <= max(1, stores):
         return False
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
-    if not successful or has_room is False:
+    if not successful or has_headroom is False:
         return True
-    spread = _SPREAD_WITH_ROOM if has_room else _SPREAD
+    spread = _QUEUEING_RATIO_WITH_HEADROOM if has_headroom else _SPREAD
     return any(counts.value_at_percentile(50) >= spread * counts.min_ns for counts in successful if counts.total)
 
 

@@ -159,13 +159,13 @@ class LookAhead:
         return ended._replace(clients=replace(ended.clients, delays=self._watch))
 
     async def _keep_drawing(self, state: PhaseState) -> None:
-        loop, has_room = asyncio.get_running_loop(), asyncio.Event()
-        loop.add_reader(self.queue.room_fd(), has_room.set)
+        loop, has_space = asyncio.get_running_loop(), asyncio.Event()
+        loop.add_reader(self.queue.free_space_fd(), has_space.set)
         try:
             while not self._is_over and not _has_ended(state):
                 if self.queue.is_full():
-                    has_room.clear()
-                    await has_room.wait()
+                    has_space.clear()
+                    await has_space.wait()
                     continue
                 first = self.queue.count
                 if waiting_since_ns := self._draw_block(self._draw, self._count):
@@ -173,7 +173,7 @@ class LookAhead:
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
-            loop.remove_reader(self.queue.room_fd())
+            loop.remove_reader(self.queue.free_space_fd())
 
     def _draw_block(self, draw: Callable[[Phase, int], Any], count: int) -> int:
         """Generate and enqueue a chunk of operations, up to ``count`` in total. Return when a client began waiting for

@@ -169,14 +169,14 @@ class HoleSearch:
 
         Read ``at_least`` records, and continue until enough consecutive records exist.
         """
-        room = (limit - start) * direction
+        max_distance = (limit - start) * direction
         distance, wanted = 0, at_least + self._stretch
 
         def next_ranks(count: int) -> range:
-            ends = (start + direction * distance, start + direction * min(room, distance + count))
+            ends = (start + direction * distance, start + direction * min(max_distance, distance + count))
             return range(min(ends), max(ends))
 
-        while distance < min(room, wanted):
+        while distance < min(max_distance, wanted):
             ranks = next_ranks(_AT_ONCE)
             distance += len(ranks)
             if missing := await self._missing_ranks(ranks):

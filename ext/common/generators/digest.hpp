@@ -59,7 +59,7 @@ class Digester {
     /// Serialise the operation to `_buffer`, followed by a block of zeros. Returns the size without the zeros.
     template <bool kRow>
     [[nodiscard]] std::size_t write(const Operation& op) {
-        reserve(kHeader + _source.key_room() + OperationSource::row_size(op) + 8 * op.values.size() + kBlock);
+        reserve(kHeader + _source.key_buffer_size() + OperationSource::row_size(op) + 8 * op.values.size() + kBlock);
         char* out = _buffer.data();
         const auto field = op.reads ? static_cast<std::uint64_t>(op.read_field + 1) : ~std::uint64_t{0};
         for (const std::uint64_t word : {op.number, static_cast<std::uint64_t>(op.kind), op.record, field,

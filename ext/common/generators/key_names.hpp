@@ -47,7 +47,7 @@ enum class KeyOrder : std::uint8_t { ordered, hashed, hashed_big_endian };
 /// See P. Khuong, "How to print integers really fast" (pvk.ca, 2017).
 namespace decimal {
 
-inline constexpr std::size_t kRoom = 24;  ///< bytes that `write` may overwrite
+inline constexpr std::size_t kBufferBytes = 24;  ///< bytes that `write` may overwrite
 
 /// The eight digits of n < 10^8, one per byte, with the first digit in the lowest byte.
 [[nodiscard]] constexpr std::uint64_t eight_digits(std::uint32_t n) noexcept {
@@ -80,7 +80,7 @@ class Digits {
     /// Number of digits without leading zeros, at least 1.
     [[nodiscard]] constexpr std::size_t count() const noexcept { return _count; }
 
-    /// Write the digits without leading zeros and return their end. May overwrite `kRoom` bytes.
+    /// Write the digits without leading zeros and return their end. May overwrite `kBufferBytes` bytes.
     char* write(char* out) const noexcept {
         const unsigned lead = static_cast<unsigned>(8 * (0 - _count) % 64);  // bits of leading zeros in the first word
         if (_count > 16) {
@@ -123,7 +123,7 @@ class KeyNames {
 
     /// Number of bytes that `write` may overwrite. The key may be shorter.
     [[nodiscard]] std::size_t room() const noexcept {
-        return std::max(_prefix.size(), kShort) + _padding + decimal::kRoom;
+        return std::max(_prefix.size(), kShort) + _padding + decimal::kBufferBytes;
     }
 
     /// Write the key of a record; returns its length.

@@ -105,15 +105,16 @@ class OperationSource {
         decide(kind, rng, number, op);
     }
 
-    [[nodiscard]] std::size_t key_room() const noexcept { return _names.room() + _endings.room(); }
+    [[nodiscard]] std::size_t key_buffer_size() const noexcept { return _names.room() + _endings.room(); }
 
-    /// Write a record's key and return its length. `out` must have `key_room()` bytes; all of them may be overwritten.
+    /// Write a record's key and return its length. `out` must have `key_buffer_size()` bytes; all of them may be
+    /// overwritten.
     [[nodiscard]] std::size_t write_key(std::uint64_t record, char* out) const noexcept {
         const std::size_t size = _names.write(record & ~kAbsent, out);
         return _endings.has_any(record) ? _endings.append(record, out, size) : size;
     }
 
-    /// Return the key of an operation. It may be written to `room`, which must have `key_room()` bytes.
+    /// Return the key of an operation. It may be written to `room`, which must have `key_buffer_size()` bytes.
     [[nodiscard]] std::string_view key_of(const Operation& op, char* room) const noexcept {
         return op.is_given ? op.given_key() : std::string_view(room, write_key(op.record, room));
     }

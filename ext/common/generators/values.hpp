@@ -52,7 +52,7 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
         append(":");
         const bool negative = !as_go_ycsb && hash >> 31 != 0;
         const std::uint64_t magnitude = negative ? (std::uint64_t{1} << 32) - hash : hash;
-        char digits[decimal::kRoom];
+        char digits[decimal::kBufferBytes];
         const char* const digits_end = decimal::Digits(magnitude).write(digits);
         append(negative ? "-" : "");
         append({digits, digits_end});
@@ -60,12 +60,12 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
     return end;
 }
 
-/// Whether a value is what `fill_deterministic` writes. `room` is scratch space of the expected length. With go-ycsb's
-/// keys, the first release of ycsbpy wrote Java YCSB's values, so those are accepted too.
+/// Whether a value is what `fill_deterministic` writes. `scratch` is scratch space of the expected length. With
+/// go-ycsb's keys, the first release of ycsbpy wrote Java YCSB's values, so those are accepted too.
 [[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
-                                           std::string& room, bool as_go_ycsb) noexcept {
-    fill_deterministic(key, field, room.data(), room.size(), as_go_ycsb);
-    return value == room || (as_go_ycsb && is_deterministic(value, key, field, room, false));
+                                           std::string& scratch, bool as_go_ycsb) noexcept {
+    fill_deterministic(key, field, scratch.data(), scratch.size(), as_go_ycsb);
+    return value == scratch || (as_go_ycsb && is_deterministic(value, key, field, scratch, false));
 }
 
 }  // namespace ycsbpy::values

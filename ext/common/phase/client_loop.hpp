@@ -66,7 +66,7 @@ class ClientLoop : public LoopThread {
           _source(source),
           _clients(clients),
           _operations(_clients),
-          _key_room(source.key_room()) {
+          _key_buffer(source.key_buffer_size()) {
         for (std::size_t i = 0; i < _clients.size(); ++i) {
             _clients[i].batch = _plan.batch_size > 1 ? std::make_shared<Batch>() : nullptr;
         }
@@ -173,7 +173,7 @@ class ClientLoop : public LoopThread {
     RunningOperations<Client> _operations;
     std::uint64_t _running = 0;
     loop::Reactor _reactor;
-    std::vector<char> _key_room;
+    std::vector<char> _key_buffer;
     bool _told_stop = false;
     bool _told_forced = false;
 
@@ -258,7 +258,7 @@ class ClientLoop : public LoopThread {
             if (i != 0) {
                 _source.draw_as(client.op.kind, _plan.domain, first + i, row.op);
             }
-            row.key.assign(_key_room.data(), _source.write_key(row.op.record, _key_room.data()));
+            row.key.assign(_key_buffer.data(), _source.write_key(row.op.record, _key_buffer.data()));
         }
         self().drawn(batch);
     }

@@ -87,16 +87,16 @@ class OperationQueue {
         wake_idle();
     }
 
-    /// Whether the queue is full. If so, `room_fd` becomes readable when a quarter of the queue is free again.
+    /// Whether the queue is full. If so, `free_space_fd` becomes readable when a quarter of the queue is free again.
     [[nodiscard]] bool is_full() {
         const std::lock_guard lock(_mutex);
-        if (std::exchange(_was_room_announced, false)) {
-            _room.take();
+        if (std::exchange(_was_space_signaled, false)) {
+            _space_waker.take();
         }
-        _wants_room = _bytes >= _settings.max_bytes;
-        return _wants_room;
+        _producer_is_waiting = _bytes >= _settings.max_bytes;
+        return _producer_is_waiting;
     }
-    [[nodiscard]] int room_fd() const noexcept { return _room.fd(); }
+    [[nodiscard]] int free_space_fd() const noexcept { return _space_waker.fd(); }
 
     /// Whether a client has found the queue closed and empty.
     [[nodiscard]] bool is_used_up() {
@@ -267,10 +267,10 @@ class OperationQueue {
     void drop_first_block() noexcept {
         _bytes -= _blocks.front().size();
         _blocks.pop_front();
-        if (_wants_room && _bytes <= _settings.max_bytes / 4 * 3) {
-            _wants_room = false;
-            _was_room_announced = true;
-            _room.give();
+        if (_producer_is_waiting && _bytes <= _settings.max_bytes / 4 * 3) {
+            _producer_is_waiting = false;
+            _was_space_signaled = true;
+            _space_waker.give();
         }
     }
 
@@ -278,7 +278,7 @@ class OperationQueue {
     std::size_t _field_count;
     const std::shared_ptr<GivenOutline> _outline;
     const OperationSource _source;
-    loop::Waker _room;
+    loop::Waker _space_waker;
 
     std::mutex _mutex;  ///< guards the members below, and the readers' wake-up state
     std::deque<OperationBlock> _blocks;
@@ -287,8 +287,8 @@ class OperationQueue {
     Order _order;
     std::uint64_t _key_waits = 0;
     std::int64_t _empty_since_ns = 0;
-    bool _wants_room = false;
-    bool _was_room_announced = false;
+    bool _producer_is_waiting = false;
+    bool _was_space_signaled = false;
     bool _is_closed = false;
     bool _is_used_up = false;
 };

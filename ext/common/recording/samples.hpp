@@ -60,7 +60,7 @@ class SampleQueue {
     void wait_for_room() {
         const auto before = std::chrono::steady_clock::now();
         std::unique_lock lock(_mutex);
-        _room.wait_for(lock, kMoment, [&] { return _blocks.size() < kBound || _closed; });
+        _not_full.wait_for(lock, kMoment, [&] { return _blocks.size() < kBound || _closed; });
         _held_up += std::chrono::steady_clock::now() - before;
     }
 
@@ -74,7 +74,7 @@ class SampleQueue {
             taken = std::exchange(_blocks, {});
             _full.store(false, std::memory_order_relaxed);
         }
-        _room.notify_all();
+        _not_full.notify_all();
         return taken;
     }
 
@@ -86,7 +86,7 @@ class SampleQueue {
             _full.store(false, std::memory_order_relaxed);
         }
         _some.notify_all();
-        _room.notify_all();
+        _not_full.notify_all();
     }
 
     [[nodiscard]] bool is_closed() {
@@ -103,7 +103,7 @@ class SampleQueue {
   private:
     std::mutex _mutex;
     std::condition_variable _some;
-    std::condition_variable _room;
+    std::condition_variable _not_full;
     std::vector<Block> _blocks;
     std::chrono::steady_clock::duration _held_up{};
     std::atomic<bool> _full{false};

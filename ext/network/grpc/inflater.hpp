@@ -41,11 +41,11 @@ class Inflater {
         int status = Z_OK;
         while (status == Z_OK) {  // at the limit there is no room, but zlib can still read the end of the message
             out.reserve(std::max<std::size_t>(1, std::min(out.size() + kMinOutputBytes, limit)));
-            const std::size_t room = std::min(out.capacity(), limit) - out.size();
+            const std::size_t free_bytes = std::min(out.capacity(), limit) - out.size();
             stream.next_out = reinterpret_cast<Bytef*>(out.data() + out.size());
-            stream.avail_out = static_cast<uInt>(room);
+            stream.avail_out = static_cast<uInt>(free_bytes);
             status = ::inflate(&stream, Z_NO_FLUSH);
-            static_cast<void>(out.extend(room - stream.avail_out));
+            static_cast<void>(out.extend(free_bytes - stream.avail_out));
         }
         if (status == Z_STREAM_END && stream.avail_in == 0) {
             return ReadError::none;

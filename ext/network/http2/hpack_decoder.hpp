@@ -118,7 +118,7 @@ class Decoder {
         if (!index) {
             return false;
         }
-        make_room();
+        ensure_capacity();
         Field read;
         read.never_indexed = (first & 0xf0) == 0x10;
         if (*index != 0) {
@@ -143,7 +143,7 @@ class Decoder {
         if (!index) {
             return false;
         }
-        make_room();
+        ensure_capacity();
         Field read;
         if (!look_up(*index, read.name, &read.value)) {
             return false;
@@ -254,7 +254,7 @@ class Decoder {
 
     /// Make space in the arena for the next field. The fields kept so far take at most `list_limit` bytes, and the next
     /// field at most twice as much. If the list is already too large, its fields are not needed any more.
-    void make_room() noexcept {
+    void ensure_capacity() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;
         }

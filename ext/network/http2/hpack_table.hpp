@@ -43,7 +43,7 @@ class DynamicTable {
         if (needed > _size_limit) {
             return;
         }
-        make_room(name.size() + value.size());
+        ensure_capacity(name.size() + value.size());
         _entries.push_back({static_cast<std::uint32_t>(_strings.size()), static_cast<std::uint32_t>(name.size()),
                             static_cast<std::uint32_t>(value.size())});
         _strings.append(as_bytes(name));
@@ -75,7 +75,7 @@ class DynamicTable {
 
     /// Make space for an entry with strings of `bytes` bytes. Afterwards, at least half of the memory is free, so that
     /// entries rarely move.
-    void make_room(std::size_t bytes) {
+    void ensure_capacity(std::size_t bytes) {
         if (_strings.size() + bytes <= _strings.capacity() && _entries.size() != _entries.capacity()) [[likely]] {
             return;
         }

@@ -20,8 +20,8 @@ namespace ycsbpy::loop {
 [[nodiscard]] std::int64_t now_ns() noexcept;
 
 /// Replaces `Poller::wait`, but takes a deadline (-1: none) instead of a timeout. Returns the number of events written
-/// to `room`. If it returns 0, the virtual time is `deadline_ns`.
-[[nodiscard]] std::size_t wait_for_events(Poller& poller, std::span<Event> room, std::int64_t deadline_ns);
+/// to `buffer`. If it returns 0, the virtual time is `deadline_ns`.
+[[nodiscard]] std::size_t wait_for_events(Poller& poller, std::span<Event> buffer, std::int64_t deadline_ns);
 
 #else
 

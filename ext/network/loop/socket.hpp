@@ -93,9 +93,9 @@ struct Endpoint {
 inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
 
 /// Returns the number of bytes read, 0 at the end of the stream, `kNothingYet` or `kConnectionLost`.
-[[nodiscard]] inline std::ptrdiff_t read_some(int fd, std::span<std::byte> room) noexcept {
+[[nodiscard]] inline std::ptrdiff_t read_some(int fd, std::span<std::byte> buffer) noexcept {
     for (;;) {
-        const auto count = ::recv(fd, room.data(), room.size(), MSG_DONTWAIT);
+        const auto count = ::recv(fd, buffer.data(), buffer.size(), MSG_DONTWAIT);
         if (count >= 0) {
             return count;
         }

@@ -41,29 +41,29 @@ class Poller {
     void change(int fd, std::uint32_t events, std::uint64_t id) { control(EPOLL_CTL_MOD, fd, events, id); }
     void remove(int fd) noexcept { epoll_ctl(_fd.get(), EPOLL_CTL_DEL, fd, nullptr); }
 
-    /// Write events to `room` and return their number. Waits for the first one for `timeout_ns` at most; -1: no limit.
-    /// May return 0 earlier.
-    [[nodiscard]] std::size_t wait(std::span<Event> room, std::int64_t timeout_ns) {
-        const int count = wait_some(room.data(), static_cast<int>(room.size()), timeout_ns);
+    /// Write events to `buffer` and return their number. Waits for the first one for `timeout_ns` at most; -1: no
+    /// limit. May return 0 earlier.
+    [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {
+        const int count = wait_some(buffer.data(), static_cast<int>(buffer.size()), timeout_ns);
         return count > 0 ? static_cast<std::size_t>(count) : 0;
     }
 
   private:
-    int wait_some(Event* room, int size, std::int64_t timeout_ns) {
+    int wait_some(Event* buffer, int size, std::int64_t timeout_ns) {
         if (timeout_ns <= 0) {
-            return epoll_wait(_fd.get(), room, size, timeout_ns < 0 ? -1 : 0);
+            return epoll_wait(_fd.get(), buffer, size, timeout_ns < 0 ? -1 : 0);
         }
 #ifdef SYS_epoll_pwait2
         if (_has_pwait2) {  // has a resolution of nanoseconds; epoll_wait only of milliseconds
             const timespec timeout{timeout_ns / 1'000'000'000, timeout_ns % 1'000'000'000};
-            const auto count = ::syscall(SYS_epoll_pwait2, _fd.get(), room, size, &timeout, nullptr, 0);
+            const auto count = ::syscall(SYS_epoll_pwait2, _fd.get(), buffer, size, &timeout, nullptr, 0);
             if (count >= 0 || errno == EINTR) {
                 return static_cast<int>(count);
             }
             _has_pwait2 = false;  // an old kernel lacks the call, or a seccomp profile forbids it
         }
 #endif
-        return epoll_wait(_fd.get(), room, size, static_cast<int>(timeout_ns / 1'000'000));
+        return epoll_wait(_fd.get(), buffer, size, static_cast<int>(timeout_ns / 1'000'000));
     }
 
     void control(int what, int fd, std::uint32_t events, std::uint64_t id) {

@@ -55,17 +55,17 @@ class Poller {
         }
     }
 
-    /// Write events to `room` and return their number. Waits for the first one for `timeout_ns` at most; -1: no limit.
-    /// May return 0 earlier, because poll(2) counts milliseconds: the last one is spent without sleeping.
-    [[nodiscard]] std::size_t wait(std::span<Event> room, std::int64_t timeout_ns) {
+    /// Write events to `buffer` and return their number. Waits for the first one for `timeout_ns` at most; -1: no
+    /// limit. May return 0 earlier, because poll(2) counts milliseconds: the last one is spent without sleeping.
+    [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {
         constexpr std::int64_t kMaxTimeoutMs = std::numeric_limits<int>::max();
         const auto timeout = static_cast<int>(timeout_ns < 0 ? -1 : std::min(timeout_ns / 1'000'000, kMaxTimeoutMs));
         int left = ::poll(_sockets.data(), static_cast<nfds_t>(_sockets.size()), timeout);
         std::size_t count = 0;
-        for (std::size_t i = 0; left > 0 && count < room.size() && i < _sockets.size(); ++i) {
+        for (std::size_t i = 0; left > 0 && count < buffer.size() && i < _sockets.size(); ++i) {
             _next = _next + 1 < _sockets.size() ? _next + 1 : 0;  // round-robin, in case not all events fit
             if (const auto events = static_cast<std::uint16_t>(_sockets[_next].revents); events != 0) {
-                room[count++] = {events, {_ids[_next]}};
+                buffer[count++] = {events, {_ids[_next]}};
                 --left;
             }
         }

@@ -195,14 +195,14 @@ class TlsSession {
         }
     }
 
-    /// Read and decrypt until `room` is full or no more data is available. Returns the same values as `read_some`.
-    [[nodiscard]] std::ptrdiff_t read(int fd, std::span<std::byte> room) {
+    /// Read and decrypt until `buffer` is full or no more data is available. Returns the same values as `read_some`.
+    [[nodiscard]] std::ptrdiff_t read(int fd, std::span<std::byte> buffer) {
         std::size_t filled = 0;
         bool is_drained = false;  // then a further system call would nearly always find nothing
-        while (filled < room.size()) {
+        while (filled < buffer.size()) {
             ERR_clear_error();
             std::size_t count = 0;
-            if (SSL_read_ex(_ssl.get(), room.data() + filled, room.size() - filled, &count) == 1) {
+            if (SSL_read_ex(_ssl.get(), buffer.data() + filled, buffer.size() - filled, &count) == 1) {
                 filled += count;
                 continue;
             }
@@ -306,10 +306,10 @@ class TlsSession {
 
     /// Move data from the socket to OpenSSL. Returns the same values as `read_some`.
     [[nodiscard]] std::ptrdiff_t pull(int fd) {
-        std::array<std::byte, kPulled> room;
-        const std::ptrdiff_t count = read_some(fd, room);
+        std::array<std::byte, kPulled> buffer;
+        const std::ptrdiff_t count = read_some(fd, buffer);
         if (count > 0) {
-            BIO_write(SSL_get_rbio(_ssl.get()), room.data(), static_cast<int>(count));
+            BIO_write(SSL_get_rbio(_ssl.get()), buffer.data(), static_cast<int>(count));
         }
         return count;
     }

@@ -35,8 +35,8 @@ class Wire {
     [[nodiscard]] TlsSession::Handshake handshake() { return _tls->handshake(_fd.get()); }
 
     /// Read without blocking. Returns the same values as `read_some`.
-    [[nodiscard]] std::ptrdiff_t read(std::span<std::byte> room) {
-        return is_plain() ? read_some(_fd.get(), room) : _tls->read(_fd.get(), room);
+    [[nodiscard]] std::ptrdiff_t read(std::span<std::byte> buffer) {
+        return is_plain() ? read_some(_fd.get(), buffer) : _tls->read(_fd.get(), buffer);
     }
     [[nodiscard]] std::ptrdiff_t write(std::span<iovec> iovecs) {
         return is_plain() ? write_some(_fd.get(), iovecs) : _tls->write(_fd.get(), iovecs);

@@ -40,7 +40,7 @@ class OwnStatements final : public sql::StatementCodec {
         }
         _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
         const auto* const prepared = find_for_types();
-        if (only_prepares && (prepared != nullptr || !_prepared.has_room(text.size()))) {
+        if (only_prepares && (prepared != nullptr || !_prepared.has_capacity(text.size()))) {
             return complete();
         }
         if (prepared != nullptr) {
@@ -89,7 +89,7 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     void prepare() {
-        _prepared.make_room(_text.size(), [this](std::uint32_t handle) {
+        _prepared.evict_if_full(_text.size(), [this](std::uint32_t handle) {
             _packets.close_statement(out, handle);
             ++displaced;
         });

@@ -35,7 +35,7 @@ class Session final : public sql::SqlSession {
     // ---- requests
 
     void prepare() override {
-        if (const auto oldest = make_room()) {
+        if (const auto oldest = evict_if_full()) {
             _packets.close_statement(out, oldest->handle);
         }
         _packets.request(out, kPrepare, statement().text);

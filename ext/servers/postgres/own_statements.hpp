@@ -44,7 +44,7 @@ class OwnStatements final : public sql::StatementCodec {
             _key.append(reinterpret_cast<const char*>(&oid), sizeof oid);
         }
         if (only_prepares) {
-            reply.is_complete = _prepared.find(_key) != nullptr || !_prepared.has_room(text.size());
+            reply.is_complete = _prepared.find(_key) != nullptr || !_prepared.has_capacity(text.size());
             if (!reply.is_complete) {
                 prepare(text);
                 empty_message(out, 'S');
@@ -154,7 +154,7 @@ class OwnStatements final : public sql::StatementCodec {
     }
 
     void prepare(std::string_view text) {
-        _prepared.make_room(text.size(), [this](std::uint32_t handle) {
+        _prepared.evict_if_full(text.size(), [this](std::uint32_t handle) {
             close_statement(out, _prefix, handle);
             ++displaced;
         });

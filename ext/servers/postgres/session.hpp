@@ -63,7 +63,7 @@ class Session final : public sql::SqlSession {
     }
 
     void parse() {
-        if (const auto oldest = make_room()) {
+        if (const auto oldest = evict_if_full()) {
             close_statement(out, prefix(), oldest->handle);
         }
         _handle = ++_last_handle;

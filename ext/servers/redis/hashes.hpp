@@ -95,7 +95,7 @@ class HashSession final : public Session {
         write(sent, "HSET", 2 * values.size());
         for (const ValuePlan& plan : values) {
             write_word(out, _names[plan.field]);
-            sent.call->write_value(*sent.row, plan, word_room(out, plan.length));
+            sent.call->write_value(*sent.row, plan, reserve_bulk_string(out, plan.length));
         }
     }
 

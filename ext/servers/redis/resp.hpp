@@ -24,7 +24,7 @@ inline void write_head(Output& out, char sign, std::size_t number) {
 }
 
 /// Append a bulk string, and return the buffer that the caller must fill.
-[[nodiscard]] inline char* word_room(Output& out, std::size_t size) {
+[[nodiscard]] inline char* reserve_bulk_string(Output& out, std::size_t size) {
     write_head(out, '$', size);
     char* const room = out.room(size + 2);
     std::memcpy(room + size, "\r\n", 2);
@@ -32,7 +32,7 @@ inline void write_head(Output& out, char sign, std::size_t number) {
 }
 
 inline void write_word(Output& out, std::string_view word) {
-    word.copy(word_room(out, word.size()), word.size());
+    word.copy(reserve_bulk_string(out, word.size()), word.size());
 }
 
 /// A parsed reply without nested arrays. Its strings point into the input.

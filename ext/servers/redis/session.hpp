@@ -126,7 +126,7 @@ class Session : public servers::Session {
         write_head(out, '*', 2 + more);
         write_word(out, name);
         const std::string_view key = sent.row->key;
-        char* const room = word_room(out, _common.prefix.size() + key.size());
+        char* const room = reserve_bulk_string(out, _common.prefix.size() + key.size());
         key.copy(room + _common.prefix.copy(room, _common.prefix.size()), key.size());
         _sent.push_back(sent);
     }

@@ -143,7 +143,7 @@ class PreparedStatements {
     [[nodiscard]] bool is_off() const noexcept { return _capacity == 0; }
     [[nodiscard]] bool empty() const noexcept { return _by_key.empty(); }
 
-    [[nodiscard]] bool has_room(std::size_t text_bytes) const noexcept {
+    [[nodiscard]] bool has_capacity(std::size_t text_bytes) const noexcept {
         return _by_key.size() < _capacity && _text_bytes + text_bytes <= kMaxTextBytes;
     }
 
@@ -159,8 +159,8 @@ class PreparedStatements {
 
     /// Evict the least recently used statements until a new one fits. Calls `close(handle)` for each.
     template <class Close>
-    void make_room(std::size_t text_bytes, Close&& close) {
-        while (!empty() && !has_room(text_bytes)) {
+    void evict_if_full(std::size_t text_bytes, Close&& close) {
+        while (!empty() && !has_capacity(text_bytes)) {
             close(_idlest_first.front().entry.handle);
             forget(_idlest_first.front().key);
         }

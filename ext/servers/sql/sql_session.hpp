@@ -78,7 +78,7 @@ class SqlSession : public servers::Session {
     }
 
     /// If the cache is full, evict and return the oldest statement. The caller must close it on the server.
-    [[nodiscard]] std::optional<Prepared> make_room() {
+    [[nodiscard]] std::optional<Prepared> evict_if_full() {
         if (_prepared.empty() || _prepared.size() < settings().max_prepared) {
             return std::nullopt;
         }

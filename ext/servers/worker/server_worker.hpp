@@ -80,7 +80,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     static constexpr std::uint64_t kMailbox = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
     static constexpr std::int64_t kOutdatedQueryIntervalNs = 50'000'000;
-    static constexpr std::size_t kRoom = 256 * 1024;
+    static constexpr std::size_t kReadBufferBytes = 256 * 1024;
     static constexpr std::size_t kMaxMatchesPerPass = 100'000;  ///< bounds a pass in which calls fail without I/O
     static constexpr int kBlockingReadUs = 10'000;
     static constexpr std::int64_t kMaxBlockedNs = 20'000'000;  ///< `kBlockingReadUs` plus one kernel timer tick
@@ -101,7 +101,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         static constexpr std::array<loop::Event, 1> kFirstIsReadable{{{loop::kReadable, {.u64 = 0}}}};
         const bool may_block =
             has_single_connection() && !_shared.mailboxes[_number].has_mail() && until - loop::now_ns() > kMaxBlockedNs;
-        return may_block && _connections[0]->prefetch(_room) ? kFirstIsReadable : _reactor.wait(until);
+        return may_block && _connections[0]->prefetch(_read_buffer) ? kFirstIsReadable : _reactor.wait(until);
     }
 
     [[nodiscard]] bool has_single_connection() const noexcept {
@@ -125,7 +125,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             } else if (Connection& connection = *_connections[event.data.u64]; !connection.is_closed) {
                 use(connection, [&] {
                     if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
-                        _received_ns = connection.receive(_room);
+                        _received_ns = connection.receive(_read_buffer);
                         if (connection.calls == 0 && connection.session().is_preparing()) {
                             connection.opening_ns = _received_ns;
                         }
@@ -205,7 +205,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             connection.allow_prefetch(kBlockingReadUs);
         }
         _reactor.add(connection.fd(), loop::kReadable, id);
-        use(connection, [&] { _received_ns = connection.receive(_room); });
+        use(connection, [&] { _received_ns = connection.receive(_read_buffer); });
     }
 
     /// Run `work` on a connection, then send its output, collect finished calls and update its pool. Closes the
@@ -400,7 +400,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void begin_operation(Client& client, std::uint32_t index, std::int64_t) {
         if (client.batch == nullptr) {
-            client.key = _source.key_of(client.op, _key_room.data());
+            client.key = _source.key_of(client.op, _key_buffer.data());
         }
         client.call.client = index;
         client.retries = 0;
@@ -483,7 +483,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     std::vector<Connection*> _due;
     std::deque<Pool> _pools;
     std::vector<std::uint32_t> _matchable;
-    std::vector<std::byte> _room = std::vector<std::byte>(kRoom);
+    std::vector<std::byte> _read_buffer = std::vector<std::byte>(kReadBufferBytes);
     std::int64_t _received_ns = 0;  ///< the time of the read in the current `use`, or 0
     std::int64_t _next_tick_ns = 0;
     bool _is_busy = false;

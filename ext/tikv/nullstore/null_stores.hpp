@@ -24,7 +24,7 @@ class NullStores {
   public:
     /// Listens on one free port of 127.0.0.1 for each store. Throws std::system_error if that fails.
     NullStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0, const Delay& delay = {})
-        : _responses(value), _drop_after(drop_after), _delays(delay), _room(kReadRoom) {
+        : _responses(value), _drop_after(drop_after), _delays(delay), _read_buffer(kReadBufferBytes) {
         _reactor.add(_waker.fd(), loop::kReadable, kWakerId);
         for (std::size_t i = 0; i < stores; ++i) {
             _listeners.push_back(listen_somewhere());
@@ -89,7 +89,7 @@ class NullStores {
 
   private:
     static constexpr std::uint64_t kWakerId = ~std::uint64_t{0};
-    static constexpr std::size_t kReadRoom = std::size_t{256} << 10;
+    static constexpr std::size_t kReadBufferBytes = std::size_t{256} << 10;
 
     [[nodiscard]] static loop::Fd listen_somewhere() {
         loop::Fd fd = loop::open_socket(AF_INET);
@@ -126,7 +126,7 @@ class NullStores {
 
     void serve(std::size_t index) {
         if (_sessions[index].session != nullptr) {
-            went_on(index, _sessions[index].session->serve(_room));
+            went_on(index, _sessions[index].session->serve(_read_buffer));
         }
     }
 
@@ -169,7 +169,7 @@ class NullStores {
     std::uint64_t _drop_after;
     Delays _delays;
     Recorder _times{1, 1, false};
-    std::vector<std::byte> _room;
+    std::vector<std::byte> _read_buffer;
     loop::Waker _waker;
     loop::Reactor _reactor;
     std::vector<loop::Fd> _listeners;

@@ -73,11 +73,11 @@ class Session {
     }
 
     /// Read all available requests and write the responses. Returns false if the connection has ended.
-    [[nodiscard]] bool serve(std::span<std::byte> room) {
+    [[nodiscard]] bool serve(std::span<std::byte> buffer) {
         bool alive = true;
         const std::uint64_t before = _counts.commands;
         for (;;) {
-            const auto count = loop::read_some(_fd.get(), room);
+            const auto count = loop::read_some(_fd.get(), buffer);
             if (count == loop::kNothingYet) {
                 break;
             }
@@ -87,8 +87,8 @@ class Session {
             _came_ns = loop::now_ns();
             _counts.bytes_in += static_cast<std::uint64_t>(count);
             const auto size = static_cast<std::size_t>(count);
-            alive = _http2.receive(room.first(size), static_cast<std::uint64_t>(_came_ns));
-            if (!alive || size < room.size()) {
+            alive = _http2.receive(buffer.first(size), static_cast<std::uint64_t>(_came_ns));
+            if (!alive || size < buffer.size()) {
                 break;
             }
         }

@@ -74,7 +74,7 @@ class BatchParts {
         const Batch& batch = batch_of(part);
         const std::size_t stay =
             rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
-                return part.call != nullptr ? part.call->room[row].value.size()
+                return part.call != nullptr ? part.call->row_buffer[row].value.size()
                                             : CommandWriter::value_size(part, batch.rows[row]);
             });
         if (stay == part.rows.size()) {

@@ -30,7 +30,9 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     using kvproto::Command;
     const Call& call = *client.call;
     const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.writes()};
-    const auto row = [&](std::size_t i) -> const CallRow& { return call.room[client.is_part() ? client.rows[i] : 0]; };
+    const auto row = [&](std::size_t i) -> const CallRow& {
+        return call.row_buffer[client.is_part() ? client.rows[i] : 0];
+    };
     const auto key = [&](std::size_t i) { return kvproto::SplitKey{row(i).key, {}}; };
     const auto size = [&](std::size_t i) { return row(i).value.size(); };
     const auto value = [&](std::size_t i, char* destination) {

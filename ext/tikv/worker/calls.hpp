@@ -68,8 +68,8 @@ struct CallOptions {
 
 /// A key-value call from Python, and its result. The engine owns it while it is in flight.
 struct alignas(64) Call : CallOptions {
-    std::size_t number = 0;     ///< index in its `CallQueue`
-    std::vector<CallRow> room;  ///< rows with distinct keys; those after `count` keep their memory for reuse
+    std::size_t number = 0;           ///< index in its `CallQueue`
+    std::vector<CallRow> row_buffer;  ///< rows with distinct keys; those after `count` keep their memory for reuse
     int outcome = 0;
     std::int64_t ended_ns = 0;
     CallTransaction transaction;
@@ -81,13 +81,13 @@ struct alignas(64) Call : CallOptions {
     std::string error;
     std::string detail;
 
-    [[nodiscard]] std::span<CallRow> rows() noexcept { return std::span(room).first(count); }
+    [[nodiscard]] std::span<CallRow> rows() noexcept { return std::span(row_buffer).first(count); }
 
     CallRow* add(std::string_view prefix, std::string_view key, std::string_view value, Change change) {
-        if (count == room.size()) {
-            room.emplace_back();
+        if (count == row_buffer.size()) {
+            row_buffer.emplace_back();
         }
-        CallRow& row = room[count++];
+        CallRow& row = row_buffer[count++];
         row.key.assign(prefix).append(key);
         row.value = value;
         row.change = change;
@@ -168,11 +168,11 @@ class CallQueue {
 
     void release(Call* call) {
         std::size_t bytes = 0;
-        for (const CallRow& row : call->room) {
+        for (const CallRow& row : call->row_buffer) {
             bytes += sizeof row + row.value.capacity();
         }
         if (bytes > kKeptBytes) {
-            std::vector<CallRow>().swap(call->room);
+            std::vector<CallRow>().swap(call->row_buffer);
         }
         _free.push_back(call);
     }

@@ -41,7 +41,7 @@ class Connections {
           _first_id(first_id),
           _width(width),
           _fill(fill_of(width, clients)),
-          _room(kReadRoom) {
+          _read_buffer(kReadBufferBytes) {
         _reactor.add(_looked_up->fd(), loop::kReadable, _first_id + kNames);
     }
 
@@ -104,7 +104,7 @@ class Connections {
             return;
         }
         _all[number]->event((events & (loop::kWritable | loop::kFailed)) != 0,
-                            (events & (loop::kReadable | loop::kFailed)) != 0, _room, loop::now_ns());
+                            (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer, loop::now_ns());
         mark_dirty(number);
     }
 
@@ -170,7 +170,7 @@ class Connections {
     }
 
   private:
-    static constexpr std::size_t kReadRoom = std::size_t{256} << 10;
+    static constexpr std::size_t kReadBufferBytes = std::size_t{256} << 10;
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
     static constexpr std::uint64_t kMinCommandsPerMessage =
         64;  ///< minimum commands per message; longer messages save little
@@ -263,7 +263,7 @@ class Connections {
     std::uint64_t _first_id;
     std::size_t _width;
     std::size_t _fill;
-    std::vector<std::byte> _room;
+    std::vector<std::byte> _read_buffer;
     std::map<std::uint64_t, Pool> _pools;  ///< a hash table would need a division for each command
     std::vector<std::unique_ptr<Connection>> _all;
     std::vector<State> _states;

@@ -77,7 +77,7 @@ class DataChecks {
         integrity::StrictData& strict = *self()._plan.strict;
         integrity::Difference difference = strict.check(op.record, value);
         if (difference.owner) {
-            std::string owner(self()._source.key_room(), '\0');
+            std::string owner(self()._source.key_buffer_size(), '\0');
             owner.resize(self()._source.write_key(*difference.owner, owner.data()));
             difference.found = "the value of " + owner + " (" + difference.found + ")";
         }

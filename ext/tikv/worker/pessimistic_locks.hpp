@@ -37,13 +37,13 @@ class PessimisticLocks {
         Transaction& txn = *client.transaction;
         txn.for_update_ts = std::max(txn.start_ts, call.transaction.for_update_ts);
         if (call.transaction.primary.empty()) {
-            call.transaction.primary = call.room.front().key;
+            call.transaction.primary = call.row_buffer.front().key;
         }
         client.rows.clear();
         for (std::uint32_t row = 0; row < call.count; ++row) {
-            if (!call.room[row].is_locked) {
+            if (!call.row_buffer[row].is_locked) {
                 client.rows.push_back(row);
-            } else if (call.room[row].key == call.transaction.primary) {
+            } else if (call.row_buffer[row].key == call.transaction.primary) {
                 txn.primary = row;
             }
         }
@@ -61,14 +61,15 @@ class PessimisticLocks {
                                        lock_ttl_for_age_ms(client.sent_ns - client.start_ns),
                                        call.transaction.last_locked.empty() && call.count == 1,
                                        call.kind == CallKind::lock};
-        kvproto::commands::kv_lock(out, region.context(), locking, txn.locking,
-                                   [&](std::size_t i) { return std::string_view(call.room[client.rows[i]].key); });
+        kvproto::commands::kv_lock(out, region.context(), locking, txn.locking, [&](std::size_t i) {
+            return std::string_view(call.row_buffer[client.rows[i]].key);
+        });
     }
 
     void locked(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
         const std::size_t count = client.transaction->locking;
-        const auto row = [&](std::size_t i) -> CallRow& { return call.room[client.rows[i]]; };
+        const auto row = [&](std::size_t i) -> CallRow& { return call.row_buffer[client.rows[i]]; };
         if (call.kind == CallKind::lock && !kvproto::read_locked(response.body, count, row)) {
             return self().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
         }
@@ -115,7 +116,7 @@ class PessimisticLocks {
 
     void lock_rest(Client& client, std::uint32_t index, std::int64_t now) {
         if (!client.rows.empty()) {
-            client.key = client.call->room[client.rows.front()].key;
+            client.key = client.call->row_buffer[client.rows.front()].key;
             self().next_stage(client, index, Stage::lock);
         } else if (client.call->kind == CallKind::lock) {
             self().finish(client, index, Outcome::ok, {}, {}, now);

@@ -40,7 +40,7 @@ class RequestQueue {
             for (; next != _queue.size() && count != kGroup; ++next) {
                 if (is_current(_queue[next])) {
                     group[count] = _queue[next];
-                    keys[count] = self().whole_key(self()._clients[_queue[next].client], _room[count]);
+                    keys[count] = self().whole_key(self()._clients[_queue[next].client], _key_buffers[count]);
                     ++count;
                 }
             }
@@ -141,7 +141,7 @@ class RequestQueue {
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     std::vector<Queued> _queue;
-    std::array<http2::Buffer, kGroup> _room;  ///< buffers for the full keys of one group of requests
+    std::array<http2::Buffer, kGroup> _key_buffers;  ///< buffers for the full keys of one group of requests
 };
 
 }  // namespace ycsbpy::engine

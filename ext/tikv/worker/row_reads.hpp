@@ -71,7 +71,7 @@ class RowReads {
             // or counted twice.
             client.scanned = 0;
             client.key.assign(self()._plan.key_prefix);
-            client.key.append(self()._source.key_of(client.op, self()._key_room.data()));
+            client.key.append(self()._source.key_of(client.op, self()._key_buffer.data()));
             return self().issue(index);
         }
         const std::string_view end = region->end();

@@ -56,7 +56,7 @@ class ServedCalls {
         if (call.kind == CallKind::scan) {
             return scan_rest(client, index);
         }
-        client.key = call.room.front().key;
+        client.key = call.row_buffer.front().key;
         self().issue(index);
     }
 
@@ -84,15 +84,15 @@ class ServedCalls {
             if (call.kind == CallKind::swap) {
                 const kvproto::Swapped swapped = kvproto::read_swapped(response.body);
                 call.has_swapped = swapped.has_swapped;
-                found(call.room.front(), swapped.was_absent ? nullptr : &swapped.before);
+                found(call.row_buffer.front(), swapped.was_absent ? nullptr : &swapped.before);
             }
         } else if (call.kind == CallKind::scan) {
             return scanned(client, index, response, now);
         } else if (!client.is_part()) {
-            found(call.room.front(), response.not_found ? nullptr : &response.value);
+            found(call.row_buffer.front(), response.not_found ? nullptr : &response.value);
         } else if (_values.read(response)) {
             for (const std::uint32_t row : client.rows) {
-                found(call.room[row], _values.find(call.room[row].key));
+                found(call.row_buffer[row], _values.find(call.row_buffer[row].key));
             }
         } else {
             return unreadable(client, index, response, now);
@@ -148,7 +148,7 @@ class ServedCalls {
         if (client.batch != nullptr) {
             client.batch->begin(call.count);
             for (std::size_t i = 0; i < call.count; ++i) {
-                client.batch->rows[i].key = call.room[i].key;
+                client.batch->rows[i].key = call.row_buffer[i].key;
             }
         }
         if (is_transactional) {
@@ -163,7 +163,7 @@ class ServedCalls {
         if (call.kind == CallKind::get || call.kind == CallKind::scan) {
             return call.kind == CallKind::get ? OpKind::read : OpKind::scan;
         }
-        return call.room.front().change == Change::remove ? OpKind::remove : OpKind::insert;
+        return call.row_buffer.front().change == Change::remove ? OpKind::remove : OpKind::insert;
     }
 
     [[nodiscard]] std::uint32_t free_client(bool has_batch) {

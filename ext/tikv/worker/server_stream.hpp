@@ -95,14 +95,14 @@ class ServerStream {
     }
 
     /// Handle an event of the socket.
-    void event(bool writable, bool readable_now, std::span<std::byte> room, std::int64_t now_ns) {
+    void event(bool writable, bool readable_now, std::span<std::byte> buffer, std::int64_t now_ns) {
         if (_state == State::connecting && writable) {
             connected();
         } else if (_state == State::securing) {
             secure();
         }
         if (_state == State::open && readable_now) {
-            readable(room, now_ns);
+            readable(buffer, now_ns);
         }
     }
 
@@ -301,9 +301,9 @@ class ServerStream {
         }
     }
 
-    void readable(std::span<std::byte> room, std::int64_t now_ns) {
+    void readable(std::span<std::byte> buffer, std::int64_t now_ns) {
         for (;;) {
-            const auto count = _wire.read(room);
+            const auto count = _wire.read(buffer);
             if (count == loop::kNothingYet) {
                 return;
             }
@@ -313,7 +313,7 @@ class ServerStream {
                 return;
             }
             _received_ns = now_ns;
-            if (!_http2.receive(room.first(static_cast<std::size_t>(count)), static_cast<std::uint64_t>(now_ns))) {
+            if (!_http2.receive(buffer.first(static_cast<std::size_t>(count)), static_cast<std::uint64_t>(now_ns))) {
                 lose("connection_lost", _http2.failure().reason);
                 return;
             }
@@ -321,7 +321,7 @@ class ServerStream {
                 lose("connection_lost", _broken ? std::string("a response cannot be read") : ended());
                 return;
             }
-            if (static_cast<std::size_t>(count) < room.size()) {
+            if (static_cast<std::size_t>(count) < buffer.size()) {
                 return;
             }
         }

@@ -101,7 +101,7 @@ class TransactionWriter {
             kvproto::commands::kv_prewrite(out, context, prewrite, op, count, key, size, value, secondaries, secondary);
         };
         if (part.call != nullptr) {
-            const auto row = [&](std::size_t i) -> const CallRow& { return part.call->room[part.rows[i]]; };
+            const auto row = [&](std::size_t i) -> const CallRow& { return part.call->row_buffer[part.rows[i]]; };
             write([&](std::size_t i) { return static_cast<kvproto::MutationOp>(row(i).change); },
                   [&](std::size_t i) { return row(i).value.size(); },
                   [&](std::size_t i, char* destination) { return std::ranges::copy(row(i).value, destination).out; });

@@ -314,7 +314,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             begin_parts(client, index);
             return;
         }
-        client.key = _source.key_of(client.op, _key_room.data());
+        client.key = _source.key_of(client.op, _key_buffer.data());
         if (client.stage == Stage::scan) {
             client.key.insert(0, _plan.key_prefix);
         }
@@ -339,15 +339,15 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- requests
 
-    /// The client's key with the table's prefix. It is built in `room` if necessary.
-    [[nodiscard, gnu::flatten]] std::string_view whole_key(const Client& client, http2::Buffer& room) const {
+    /// The client's key with the table's prefix. It is built in `buffer` if necessary.
+    [[nodiscard, gnu::flatten]] std::string_view whole_key(const Client& client, http2::Buffer& buffer) const {
         if (client.stage == Stage::scan || _plan.key_prefix.empty()) {
             return client.key;
         }
         const kvproto::SplitKey key{_plan.key_prefix, client.key};
-        room.clear();
-        key.write(reinterpret_cast<char*>(room.extend(key.size())));
-        return http2::as_text(room.view());
+        buffer.clear();
+        key.write(reinterpret_cast<char*>(buffer.extend(key.size())));
+        return http2::as_text(buffer.view());
     }
     /// The client's key with the table's prefix, valid until the next call.
     [[nodiscard]] std::string_view whole_key(const Client& client) { return whole_key(client, _whole_key); }

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "COMMAND_BYTES",
+    "check_capped_size",
     "check_isolation",
     "check_privileges",
     "check_record_size",
-    "check_room",
     "check_writable",
     "check_write_concern",
     "empty_write",
@@ -77,7 +77,7 @@ def check_isolation(isolation: str) -> None:
         )
 
 
-def check_room(intent: Intent, layout: Layout) -> None:
+def check_capped_size(intent: Intent, layout: Layout) -> None:
     """Raise ``UsageError`` if a capped collection is too small for the load.
 
     A full capped collection acknowledges each insert, and silently deletes its oldest records.

@@ -145,7 +145,7 @@ class MongoDriver(Driver):
         checks.check_writable(await run_command(ADMIN, {"isMaster": 1}), copies, collections)
         if checks.waits_for_others(copies):
             checks.check_write_concern(copies, await run_command(database, checks.empty_write(intent.table, copies)))
-        checks.check_room(intent, await self._catalog.layout(intent.table))
+        checks.check_capped_size(intent, await self._catalog.layout(intent.table))
 
     async def ping(self) -> None:
         await self._client.admin.command("ping", read_preference=self._client.read_preference)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, playground_at
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable, shown
-from ycsbpy.databases.tikv.disk_space import check_room_to_write, disks_watched
+from ycsbpy.databases.tikv.disk_space import check_free_space, disks_watched
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, cluster_for
 from ycsbpy.databases.tikv.guard import Guard
@@ -135,7 +135,7 @@ class TikvDatabase(Database):
                 yield
             return
         if intent.writes:
-            await check_room_to_write(guard, self.tikv)
+            await check_free_space(guard, self.tikv)
         yield
 
     async def check_calls(self, say: Say) -> None:
@@ -157,7 +157,7 @@ class TikvDatabase(Database):
 
     async def check_drop(self, say: Say) -> None:
         self.check_writes(say)
-        await check_room_to_write(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
+        await check_free_space(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
 
     def drop_prompt(self, *, all_keys: bool) -> str:
         table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["DiskWatch", "check_room_to_write", "disks_watched"]
+__all__ = ["DiskWatch", "check_free_space", "disks_watched"]
 
 POLL_S = 1.0
 _SMALL = 0.1
@@ -38,7 +38,7 @@ _COPIES = 2
 """The number of times that a store writes each record: to the Raft log, and to the data files."""
 _STORES_A_POLL = 20
 _USUAL_REPLICAS = 3
-_MAKE_ROOM = "add space, or restart the stores with a smaller storage.reserve-space"
+_DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.reserve-space"
 
 
 class DiskWatch(NullObserver):
@@ -113,13 +113,13 @@ class DiskWatch(NullObserver):
             limit = reserve.limit(is_txn=self._is_txn)
         if self._is_forced and disk.available <= limit:
             limit = 0
-        room = disk.available - limit
-        if self._is_forced or self.size * disk.sharers < room * _SMALL:
-            return min(usual, limit + room / 2)
+        usable = disk.available - limit
+        if self._is_forced or self.size * disk.sharers < usable * _SMALL:
+            return min(usual, limit + usable / 2)
         return usual
 
 
-async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
+async def check_free_space(guard: Guard, tikv: TikvSettings) -> None:
     """Reject the command if most stores are too full to write. If fewer are full, the others take over as leaders."""
     if guard.cluster.is_embedded:
         return
@@ -129,7 +129,7 @@ async def check_room_to_write(guard: Guard, tikv: TikvSettings) -> None:
     if len(low) > len(disks) / 2:
         full = _refusing(low, await asyncio.to_thread(reserves_of, low, tikv.tls_files), tikv)
         if len(full) > len(disks) / 2:
-            guard.refuse(full[0], _MAKE_ROOM)
+            guard.refuse(full[0], _DISK_FULL_ADVICE)
 
 
 @asynccontextmanager
@@ -146,7 +146,7 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
         reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(reserves_of, disks, tikv.tls_files)
         watch = DiskWatch(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
         if full := _refusing(disks, reserves, tikv):
-            guard.refuse(full[0], _MAKE_ROOM)
+            guard.refuse(full[0], _DISK_FULL_ADVICE)
         elif danger := await asyncio.to_thread(_too_large, watch, disks, tikv) or watch.almost_full(disks):
             guard.refuse(danger, "load fewer records, or add space")
         running.observer = Observers(running.observer, watch)
@@ -177,13 +177,13 @@ def _too_large(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> s
         return ""
     wanted = answer_or(lambda: wanted_voters(PdHttp(tikv.pd, tls=tikv.tls_files)), 0)
     replicas = min(wanted or _USUAL_REPLICAS, len(disks))
-    room = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
-    if size * replicas <= room:
+    usable = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
+    if size * replicas <= usable:
         return ""
     needed = f"about {_size(size * replicas)} ({counted(replicas, 'replica')} of {_size(size)})"
     fullest = disks[free.index(min(free))]
     example = f"{_free(fullest)}, and {watch.must_stay_free(fullest)}"
-    return f"this load needs {needed}, but the stores have only {_size(room)} for it: {example}"
+    return f"this load needs {needed}, but the stores have only {_size(usable)} for it: {example}"
 
 
 async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
