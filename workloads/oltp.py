@@ -379,8 +379,8 @@ async def delete(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
 
 @cache
 def points_query(table: str, points: int) -> str:
-    marks = ", ".join(f"${number}" for number in range(1, points + 1))
-    return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({marks})"
+    placeholders = ", ".join(f"${number}" for number in range(1, points + 1))
+    return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({placeholders})"
 
 
 @oltp.operation(weight=if_chosen("select_random_points"))

@@ -110,8 +110,8 @@ def rate(draw: Draw, max_percent: int) -> Decimal:
 def insert_text(prefix: str, table: str, rows: int) -> str:
     """Build a multi-row INSERT. It lists the columns, because go-tpc's tables have them in another order."""
     columns = re.findall(r"(?:^|,)\s*(\w+) [a-z]", TABLES[table])
-    marks = [[f"${row * len(columns) + column + 1}" for column in range(len(columns))] for row in range(rows)]
-    values = ", ".join(f"({', '.join(row)})" for row in marks)
+    placeholders = [[f"${row * len(columns) + column + 1}" for column in range(len(columns))] for row in range(rows)]
+    values = ", ".join(f"({', '.join(row)})" for row in placeholders)
     return f"INSERT INTO {prefix}{table} ({', '.join(columns)}) VALUES {values}"
 
 

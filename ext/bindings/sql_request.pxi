@@ -54,7 +54,7 @@ cdef class SqlStatement:
     cdef int effect
     cdef Statement counts
     cdef uint64_t id
-    cdef Py_ssize_t marks
+    cdef Py_ssize_t placeholder_count
     cdef vector[Py_ssize_t] order
     cdef bint returns_changed
     cdef object plain_value
@@ -77,7 +77,7 @@ cdef class SqlStatement:
         self.id = id
         self.effect = effect
         self.order = order
-        self.marks = max(order, default=-1) + 1
+        self.placeholder_count = max(order, default=-1) + 1
         self.returns_changed = returns_changed
         self.plain_value = plain_value
         self.types = types
@@ -91,9 +91,9 @@ cdef class SqlStatement:
 
     cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
         """Bind the values, and return an unsent request. Raises TypeError for wrong values."""
-        if len(values) != self.marks:
+        if len(values) != self.placeholder_count:
             raise TypeError(
-                f"the statement has {_counted(self.marks, 'placeholder')}, but got {_counted(len(values), 'value')}; "
+                f"the statement has {_counted(self.placeholder_count, 'placeholder')}, but got {_counted(len(values), 'value')}; "
                 "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
             )
         cdef Request request

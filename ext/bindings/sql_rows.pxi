@@ -23,7 +23,7 @@ cdef tuple UNCHANGING_TYPES = (_Decimal, _datetime, float, bool, _date)
 
 
 cdef class Insert:
-    cdef public Py_ssize_t marks
+    cdef public Py_ssize_t placeholder_count
     cdef public Py_ssize_t row_bytes
     cdef public object table
     cdef public object follows
@@ -70,7 +70,7 @@ cdef class WaitingRows:
     def try_add(self, text, tuple values not None):
         cdef Insert insert = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert is None or not insert.knows_table or insert.marks != len(values):
+        if insert is None or not insert.knows_table or insert.placeholder_count != len(values):
             return None
         for value in values:
             kind = type(value)
@@ -151,11 +151,11 @@ cdef class WaitingRows:
 def insert_text(Batch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes):
     cdef Output text
     cdef Request request
-    cdef Py_ssize_t row = first, marks = batch.insert.marks
+    cdef Py_ssize_t row = first, placeholder_count = batch.insert.placeholder_count
     cdef size_t end = 0
     text.bytes(view(head))
     while row < batch.rows:
-        request = single.request(tuple(batch.values[row * marks : (row + 1) * marks]), 0, None)
+        request = single.request(tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None)
         has_literals = write_with_literals(text, view(request.statement.text).substr(len(head)), request.parameters)
         if not has_literals or request.unfitted is not None or text.size() > max_bytes:
             break
@@ -167,12 +167,12 @@ def insert_text(Batch batch not None, Py_ssize_t first, SqlStatement single not 
 
 def copy_data(Batch batch not None, list fields not None):
     cdef string data
-    cdef Py_ssize_t row, mark
+    cdef Py_ssize_t row, placeholder
     cdef tuple field
     for row in range(batch.rows):
         for field in fields:
-            mark = field[0]
-            value = field[1] if mark < 0 else batch.values[row * batch.insert.marks + mark]
+            placeholder = field[0]
+            value = field[1] if placeholder < 0 else batch.values[row * batch.insert.placeholder_count + placeholder]
             if not append_field(data, value, field[2]):
                 return None
             data.push_back(b"\t")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from reportkit import data_of
 
-from ycsbpy.report.chart import Band, Level, Line, Mark, Panel, bars, render_chart
+from ycsbpy.report.chart import Band, EventMarker, Level, Line, Panel, bars, render_chart
 
 
 def test_lines_with_the_same_times_store_them_once() -> None:
@@ -34,7 +34,7 @@ def test_percentiles_near_100_differ() -> None:
 
 
 def test_marks_are_in_order_and_within_the_chart() -> None:
-    marks = [Mark(8, "late"), Mark(3, "early", "label"), Mark(11, "after the end")]
+    marks = [EventMarker(8, "late"), EventMarker(3, "early", "label"), EventMarker(11, "after the end")]
     assert data_of(render_chart("f", "F", [], marks, begin=0, end=10))["marks"] == [
         [3, "early", "label"],
         [8, "late", ""],

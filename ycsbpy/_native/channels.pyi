@@ -70,7 +70,7 @@ class SqlStatement:
     the value for each parameter. ``returns_changed`` means that the result rows are the changed rows. ``plain_value``
     converts a value of an uncommon type, or raises ``TypeError``.
 
-    ``types`` is a ``MarkTypes`` for PostgreSQL, and ``origins`` maps each parameter to its placeholder there.
+    ``types`` is a ``ParameterTypes`` for PostgreSQL, and ``origins`` maps each parameter to its placeholder there.
     ``shapes`` is a ``Shapes`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL does not keep
     the prepared statement.
     """
@@ -211,7 +211,7 @@ class TransactionSender(SqlSender):
 class Insert:
     """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of ``PlainInsert``."""
 
-    marks: int
+    placeholder_count: int
     row_bytes: int
     table: str | None
     """The target table, or ``None`` if the rows must not be reordered with rows for other tables."""

@@ -101,7 +101,7 @@ def store_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
 
 def sparkline(points: Sequence[tuple[float, float]], highest: float, *, end_s: float, width: int = SPARK_WIDTH) -> str:
     """Draw a sparkline from time 0 to ``end_s``. Each character shows the value at the end of its interval."""
-    marks = []
+    chars = []
     value, index = 0.0, 0
     for column in range(width):
         until = end_s * (column + 1) / width
@@ -109,5 +109,5 @@ def sparkline(points: Sequence[tuple[float, float]], highest: float, *, end_s: f
             value = points[index][1]
             index += 1
         level = 0 if value <= 0 or highest <= 0 else max(1, round(value / highest * (len(BLOCKS) - 1)))
-        marks.append(BLOCKS[level])
-    return "".join(marks)
+        chars.append(BLOCKS[level])
+    return "".join(chars)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.observe.region_panel import events, leaders_panel, marks, region_charts, regions_panel
+from ycsbpy.observe.region_panel import event_markers, events, leaders_panel, region_charts, regions_panel
 from ycsbpy.report.chart import Line, Panel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.template import file_page
@@ -106,7 +106,9 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
         begin, end = seconds[0]["at_s"], seconds[-1]["at_s"]
         title = "Throughput, latency and Regions while stores joined"
         parts.append(
-            render_chart("during", title, panels, marks(timeline), begin=begin, end=end, wall_s=timeline.started_at)
+            render_chart(
+                "during", title, panels, event_markers(timeline), begin=begin, end=end, wall_s=timeline.started_at
+            )
         )
     return "\n".join([*parts, "</section>"])
 

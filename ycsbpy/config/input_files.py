@@ -48,7 +48,7 @@ _ENCODINGS = {
 }
 _OUR_OTHER_OUTPUTS = {"<!doctype html>": "a web page", "*****": "the printed result", "\n✓ ": "the printed result"}
 """Prefixes that identify ycsbpy's non-JSON outputs, which users may pass instead of a JSON report."""
-_MARK = "\ufeff"
+_BOM = "\ufeff"
 
 
 def file_name(path: str | PathLike[str]) -> str:
@@ -71,7 +71,7 @@ def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
             if "\0" in block:
                 raise UsageError(f"{shown}: is not a text file")
             blocks.append(block)
-    return "".join(blocks).removeprefix(_MARK)
+    return "".join(blocks).removeprefix(_BOM)
 
 
 def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tuple[int, str], None, None]:
@@ -85,7 +85,7 @@ def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tupl
             number += 1
             if len(line) > max_length and line[-1] != "\n":
                 raise UsageError(f"{shown}:{number}: the line is too long; the limit is {max_length / MIB:,g} MiB")
-            line = line.removeprefix(_MARK)  # concatenated files have several
+            line = line.removeprefix(_BOM)  # concatenated files have several
             if line and not line.isspace():
                 yield number, line
 
@@ -145,12 +145,12 @@ class _Source(io.RawIOBase):
     It needs no seeking, so it works for pipes. Closing the wrapper leaves the stream open.
     """
 
-    def __init__(self, stream: Any, marks: dict[bytes, str]) -> None:
+    def __init__(self, stream: Any, magics: dict[bytes, str]) -> None:
         self._stream = stream
         self._first = b""
-        while any(mark.startswith(self._first) for mark in marks) and (more := self._read(_BLOCK)):
+        while any(magic.startswith(self._first) for magic in magics) and (more := self._read(_BLOCK)):
             self._first += more
-        self.content = next((name for mark, name in marks.items() if self._first.startswith(mark)), "")
+        self.content = next((name for magic, name in magics.items() if self._first.startswith(magic)), "")
 
     def readable(self) -> bool:
         return True

@@ -87,7 +87,9 @@ class Tables:
             await asyncio.to_thread(check_names_are_free, case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
             await self._load(case, config)
-        return self._at(config, self._mark(key, "changed" if case.spoils_table(self._options.reload) else "ready"))
+        return self._at(
+            config, self._save_table_state(key, "changed" if case.spoils_table(self._options.reload) else "ready")
+        )
 
     def _announce_users_tables(self, case: Case, config: Config) -> None:
         if self.key[case] in self._told:
@@ -124,7 +126,7 @@ class Tables:
     async def drop(self, case: Case, config: Config) -> None:
         """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
         if (key := self.key[case]) in self._state.tables:
-            await self._drop(case, self._at(config, self._mark(key, "changed")))
+            await self._drop(case, self._at(config, self._save_table_state(key, "changed")))
             self.forget(case)
 
     async def _drop(self, case: Case, own: Config) -> None:
@@ -165,7 +167,7 @@ class Tables:
         if key not in self._state.tables:
             self._state.loads += 1
             self._state.tables[key] = OwnTable(self._state.loads, "loading")
-        config = for_load(self._at(config, self._mark(key, "loading")))
+        config = for_load(self._at(config, self._save_table_state(key, "loading")))
         if not case.job.workload.operation_names(Phase.LOAD):
             return
         if can_resume:
@@ -188,7 +190,7 @@ class Tables:
         if (error := verdict(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 
-    def _mark(self, key: str, state: str) -> OwnTable:
+    def _save_table_state(self, key: str, state: str) -> OwnTable:
         """Save a table's next state before the table is changed, in case the sweep is killed."""
         table = self._state.tables[key] = OwnTable(self._state.tables[key].number, state)
         self._folder.save()

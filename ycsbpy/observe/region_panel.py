@@ -9,7 +9,7 @@ import re
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import Line, Mark, Panel, render_chart
+from ycsbpy.report.chart import EventMarker, Line, Panel, render_chart
 from ycsbpy.wording import clock
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["events", "leaders_panel", "marks", "region_charts", "region_panel", "regions_panel"]
+__all__ = ["event_markers", "events", "leaders_panel", "region_charts", "region_panel", "regions_panel"]
 
 QUIET_STATES = {"Up", "Tombstone"}
 JOINED = re.compile(r"store (\d+) joined")
@@ -54,7 +54,13 @@ def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
     if not panels:
         return ""
     return render_chart(
-        "regions", "Regions over time", panels, marks(timeline), begin=begin_s, end=end_s, wall_s=timeline.started_at
+        "regions",
+        "Regions over time",
+        panels,
+        event_markers(timeline),
+        begin=begin_s,
+        end=end_s,
+        wall_s=timeline.started_at,
     )
 
 
@@ -84,21 +90,21 @@ def _panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -
     return Panel(title, lines, stepped=True)
 
 
-def marks(timeline: Timeline) -> list[Mark]:
+def event_markers(timeline: Timeline) -> list[EventMarker]:
     """Return chart markers for the timeline's events. Stores that joined together share one label."""
-    result: list[Mark] = []
+    result: list[EventMarker] = []
     joined: list[tuple[float, str]] = []
     for event in timeline.events:
         store = JOINED.match(event.text)
         if store is None:
-            result.append(Mark(event.at_s, event.text))
+            result.append(EventMarker(event.at_s, event.text))
         elif joined and event.at_s - joined[-1][0] <= TOGETHER_S:
             joined[-1] = (joined[-1][0], f"{joined[-1][1]}, {store[1]}")
         else:
             joined.append((event.at_s, store[1]))
     for at_s, stores in joined:
         text = f"store{'s' * (',' in stores)} {stores} joined"
-        result.append(Mark(at_s, text, text))
+        result.append(EventMarker(at_s, text, text))
     return result
 
 

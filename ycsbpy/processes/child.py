@@ -69,7 +69,7 @@ class ProcessSupervisor:
 
     def __init__(self, *, reaper_grace_s: float = reaper.GRACE_S) -> None:
         self._grace_s = reaper_grace_s
-        self._mark = secrets.token_hex(16)
+        self._marker = secrets.token_hex(16)
         self._closed = False
         self._children: list[Child] = []
         self._folders: dict[str, list[int]] = {}
@@ -119,7 +119,10 @@ class ProcessSupervisor:
         with self._lock:  # another thread may call ``close`` at any moment
             if self._closed:
                 raise ClusterError(f"{name} was not started, because everything is being stopped")
-            marked = {**(environment if environment is not None else python_environment()), reaper.MARK: self._mark}
+            marked = {
+                **(environment if environment is not None else python_environment()),
+                reaper.MARKER_ENV_VAR: self._marker,
+            }
             self._write({"starting": True})  # this process may be killed before it can report the child
             try:
                 child = Child(
@@ -164,7 +167,7 @@ class ProcessSupervisor:
         for child in children:
             child.stop(max(0.0, deadline - time.monotonic()))
         if self._reaper is not None:
-            reaper.end_marked(self._mark)  # processes that children have left behind
+            reaper.end_marked(self._marker)  # processes that children have left behind
         for path, identity in self._folders.items():
             reaper.remove(path, identity)
         self._folders.clear()
@@ -194,7 +197,7 @@ class ProcessSupervisor:
     def _start_reaper(self) -> subprocess.Popen[bytes]:
         owner = os.getpid()
         identity = ["--owner", str(owner), "--owner-start", reaper.start_time(owner), "--grace", str(self._grace_s)]
-        identity += ["--mark", self._mark]
+        identity += ["--mark", self._marker]
         return subprocess.Popen(
             [sys.executable, "-I", "-S", reaper.__file__, *identity],
             stdin=subprocess.PIPE,

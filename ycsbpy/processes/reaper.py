@@ -20,7 +20,7 @@ if its start time matches, and a folder is removed only if its device and inode 
 affected.
 
 The owner may be killed while it starts a child, before it can report it, and children start processes that nobody
-reports. Therefore each child has a random value of the owner in the environment variable ``MARK``, and all processes
+reports. Therefore each child has a random value of the owner in the environment variable ``MARKER_ENV_VAR``, and all processes
 with this value are killed too, where the system shows environments.
 """
 
@@ -40,9 +40,9 @@ import time
 from pathlib import Path
 from typing import Any
 
-__all__ = ["MARK", "Reaper", "end", "end_marked", "main", "marked", "remove", "session", "start_time"]
+__all__ = ["MARKER_ENV_VAR", "Reaper", "end", "end_marked", "main", "marked", "remove", "session", "start_time"]
 
-MARK = "YCSBPY_SUPERVISOR"
+MARKER_ENV_VAR = "YCSBPY_SUPERVISOR"
 PROC = Path("/proc")
 GRACE_S = 3.0
 POLL_S = 0.02
@@ -86,10 +86,10 @@ def session(leader: int) -> list[tuple[int, str]]:
     return members
 
 
-def marked(mark: str) -> list[tuple[int, str]]:
+def marked(marker: str) -> list[tuple[int, str]]:
     """Return the pid and start time of each process whose environment has the marker; empty without ``/proc``."""
     processes = []
-    wanted = f"{MARK}={mark}".encode()
+    wanted = f"{MARKER_ENV_VAR}={marker}".encode()
     for entry in PROC.glob("[0-9]*/environ"):
         with contextlib.suppress(OSError):
             if wanted in entry.read_bytes().split(b"\0"):
@@ -126,13 +126,13 @@ def end(pid: int, start: str, number: int = signal.SIGKILL, *, group: bool = Fal
             os.close(handle)
 
 
-def end_marked(mark: str, wait_s: float = GRACE_S, *, expected: bool = False) -> None:
+def end_marked(marker: str, wait_s: float = GRACE_S, *, expected: bool = False) -> None:
     """Kill all processes whose environment has the marker, including any that they start meanwhile.
 
     With ``expected``, wait for a process to appear: one that is just starting does not have its environment yet.
     """
     deadline = time.monotonic() + wait_s
-    while (found := marked(mark)) or expected:
+    while (found := marked(marker)) or expected:
         for pid, start in found:
             end(pid, start)
         expected = expected and not found
@@ -158,8 +158,8 @@ def remove(path: str, identity: list[int]) -> None:
 class Reaper:
     """Tracks the processes to kill and the folders to remove when their owner dies."""
 
-    def __init__(self, mark: str = "") -> None:
-        self.mark = mark
+    def __init__(self, marker: str = "") -> None:
+        self.marker = marker
         self.children: dict[int, str] = {}
         self.signals: dict[int, tuple[int, bool]] = {}
         self.folders: dict[str, list[int]] = {}
@@ -195,8 +195,8 @@ class Reaper:
             time.sleep(POLL_S)
         for pid, start in self._alive():
             end(pid, start)
-        if self.mark:
-            end_marked(self.mark, grace_s, expected=self.starting)
+        if self.marker:
+            end_marked(self.marker, grace_s, expected=self.starting)
         deadline = time.monotonic() + grace_s
         while self._alive() and time.monotonic() < deadline:
             time.sleep(POLL_S)

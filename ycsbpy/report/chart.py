@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["BARS_WIDTH", "COLOURS", "Band", "Level", "Line", "Mark", "Panel", "bars", "render_chart"]
+__all__ = ["BARS_WIDTH", "COLOURS", "Band", "EventMarker", "Level", "Line", "Panel", "bars", "render_chart"]
 
 COLOURS = 8
 BARS_WIDTH = 0.72
@@ -93,7 +93,7 @@ class Panel:
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class EventMarker:
     """An event marker on a chart. ``text`` is its tooltip, and the optional ``label`` is written above the chart."""
 
     at_s: float
@@ -125,7 +125,7 @@ def render_chart(
     name: str,
     title: str,
     panels: Sequence[Panel],
-    marks: Sequence[Mark] = (),
+    markers: Sequence[EventMarker] = (),
     *,
     begin: float,
     end: float,
@@ -147,9 +147,9 @@ def render_chart(
         "range": [begin, max(end, begin + 1.0) if axis == "time" else end],
         "panels": [_panel(panel, axes) for panel in panels],
         "marks": [
-            [_short_number(mark.at_s, digits), mark.text, mark.label]
-            for mark in sorted(marks, key=lambda mark: mark.at_s)
-            if begin <= mark.at_s <= end
+            [_short_number(marker.at_s, digits), marker.text, marker.label]
+            for marker in sorted(markers, key=lambda marker: marker.at_s)
+            if begin <= marker.at_s <= end
         ],
         "bands": [[band.begin, band.end, band.text] for band in bands],
         "wall": wall_s,

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Unfinished", "journal_path_prefixes", "recovered"]
 
-_MARK = ".unfinished-"
+_JOURNAL_MARKER = ".unfinished-"
 
 
 class Unfinished:
@@ -83,9 +83,12 @@ def journal_path_prefixes(report: str) -> list[Path]:
     """Return the possible path prefixes of a report's journal, the preferred one first. ``report`` may be empty."""
     spare = state_folder() / "unfinished"
     if not report:
-        return [spare / f"run{_MARK}"]
+        return [spare / f"run{_JOURNAL_MARKER}"]
     path = Path(os.path.realpath(os.path.expanduser(report)))  # noqa: PTH111  it raises nothing
-    return [path.parent / f"{path.name}{_MARK}", spare / f"{hashlib.sha256(bytes(path)).hexdigest()[:16]}{_MARK}"]
+    return [
+        path.parent / f"{path.name}{_JOURNAL_MARKER}",
+        spare / f"{hashlib.sha256(bytes(path)).hexdigest()[:16]}{_JOURNAL_MARKER}",
+    ]
 
 
 def recovered(name: str, say: Callable[[str], None]) -> str:
@@ -95,8 +98,8 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     report. Raises ``YcsbpyError``.
     """
     path = Path(name)
-    if _MARK in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
-        report_name, _, _ = path.name.rpartition(_MARK)
+    if _JOURNAL_MARKER in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
+        report_name, _, _ = path.name.rpartition(_JOURNAL_MARKER)
         folders, path = [path], path.with_name(report_name or "run")
     else:
         folders = [one for destination in journal_path_prefixes(name) for one in _folders_beginning_with(destination)]

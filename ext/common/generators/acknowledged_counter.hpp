@@ -61,7 +61,7 @@ class AcknowledgedCounterOf {
         }
         const std::uint64_t word = offset / 64;
         if (fits(word)) {
-            mark(word, bit_of(offset));
+            set_completed(word, bit_of(offset));
         } else {
             spill(offset);
         }
@@ -98,7 +98,7 @@ class AcknowledgedCounterOf {
     /// Whether a word's slot in the ring is free: all offsets of the word one lap earlier must have completed.
     [[nodiscard]] bool fits(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
-    void mark(std::uint64_t word, std::uint64_t bits) noexcept {
+    void set_completed(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
         if (ends_are_ones(word)) {
             slot.fetch_or(bits);
@@ -133,7 +133,7 @@ class AcknowledgedCounterOf {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
         if (fits(word)) {
-            mark(word, bit_of(offset));
+            set_completed(word, bit_of(offset));
             return;
         }
         const auto [slot, is_new] = _spill.try_emplace(word, 0);
@@ -146,7 +146,7 @@ class AcknowledgedCounterOf {
     void drain() {
         const std::lock_guard lock(_spill_mutex);
         while (!_spill.empty() && fits(_spill.begin()->first)) {
-            mark(_spill.begin()->first, _spill.begin()->second);
+            set_completed(_spill.begin()->first, _spill.begin()->second);
             _spill.erase(_spill.begin());
             _spilled_words.fetch_sub(1);
         }

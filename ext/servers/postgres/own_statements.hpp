@@ -89,7 +89,7 @@ class OwnStatements final : public sql::StatementCodec {
         rows,
         ready,
         parsed_to_describe,
-        types_of_marks,
+        parameter_types,
         types_of_columns
     };
     enum Oid : std::uint32_t {
@@ -302,11 +302,11 @@ class OwnStatements final : public sql::StatementCodec {
     /// Handle a message of the response to `describe`. Returns false for any other message.
     [[nodiscard]] bool add_to_description(std::uint8_t type, Reader reader) {
         if (type == '1') {
-            go_on(Next::parsed_to_describe, Next::types_of_marks);
+            go_on(Next::parsed_to_describe, Next::parameter_types);
         } else if (type == 't') {
-            go_on(Next::types_of_marks, Next::types_of_columns);
+            go_on(Next::parameter_types, Next::types_of_columns);
             expect(reader.big_endian(2) == parameters.size(), "a statement has other marks");
-            for (std::size_t mark = 0; mark < parameters.size(); ++mark) {
+            for (std::size_t placeholder = 0; placeholder < parameters.size(); ++placeholder) {
                 _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
             }
         } else if (type == 'T' || type == 'n') {

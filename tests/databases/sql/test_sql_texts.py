@@ -5,7 +5,7 @@ import datetime as dt
 import pytest
 
 from ycsbpy.databases.sql.plain_inserts import parts_of_insert
-from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_marks, parse
+from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_placeholders, parse
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
 from ycsbpy.databases.sql.statements.values import postgres_value
@@ -48,7 +48,7 @@ def test_a_file_of_the_server_is_no_stream():
     ],
 )
 def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
-    [mark] = find_marks(f"SELECT 1 FROM item WHERE {condition}", POSTGRES)
+    [mark] = find_placeholders(f"SELECT 1 FROM item WHERE {condition}", POSTGRES)
     assert (mark.context, mark.width) == (place, width)
 
 

@@ -227,12 +227,15 @@ def test_a_pid_that_now_means_another_process_is_left_alone() -> None:
 
 @pytest.mark.skipif(not Path("/proc/self/environ").exists(), reason="needs /proc, which is Linux's")
 def test_a_child_that_the_owner_could_not_report_is_killed() -> None:
-    made = reaper.Reaper(mark="a-test")
+    made = reaper.Reaper(marker="a-test")
     made.take(b'{"starting": true}')
     ending = threading.Thread(target=made.clean_up, args=(20.0,))
     ending.start()
     command = [sys.executable, "-c", "import time; time.sleep(1000)"]
-    assert subprocess.run(command, env={**os.environ, reaper.MARK: "a-test"}, check=False).returncode == -signal.SIGKILL
+    assert (
+        subprocess.run(command, env={**os.environ, reaper.MARKER_ENV_VAR: "a-test"}, check=False).returncode
+        == -signal.SIGKILL
+    )
     ending.join()
 
 

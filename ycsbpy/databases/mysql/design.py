@@ -17,7 +17,7 @@ NONCLUSTERED = "a NONCLUSTERED primary key"
 _TEXT = r"'(?:[^'\\]|\\.|'')*'"
 _FREE_TEXTS = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_TEXT}", re.DOTALL)
 """Matches the COMMENT and CONNECTION strings, which are removed before parsing. A CONNECTION can contain a password."""
-_VERSION_MARKS = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
+_VERSION_COMMENT_DELIMITERS = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
 _USUAL_OPTIONS = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
 _INDEX = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
 
@@ -25,7 +25,7 @@ _INDEX = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MU
 def design_of(definition: str, usual_engine: str) -> Design:
     """Parse a table's customisations from its ``CREATE TABLE`` text. The storage engine counts only if it is not the
     default."""
-    plain = _VERSION_MARKS.sub("", _FREE_TEXTS.sub("", definition))
+    plain = _VERSION_COMMENT_DELIMITERS.sub("", _FREE_TEXTS.sub("", definition))
     body, _, rest = plain.partition("\n)")
     options, _, partitions = rest.partition("PARTITION BY ")
     engine = match[1] if (match := re.search(r"\bENGINE=(\w+)", options)) else ""

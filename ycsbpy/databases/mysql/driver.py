@@ -26,7 +26,7 @@ from ycsbpy.databases.mysql.connection import Library, MysqlConnection, query_te
 from ycsbpy.databases.mysql.counters import read_mysql
 from ycsbpy.databases.mysql.design import design_of
 from ycsbpy.databases.mysql.login import log_in, with_remedy
-from ycsbpy.databases.mysql.session import MARK_SESSION, STATE, USUAL_SETUP, corrections, set_up
+from ycsbpy.databases.mysql.session import STATE, TAG_SESSION_SQL, USUAL_SETUP, corrections, set_up
 from ycsbpy.databases.mysql.variables import session_variables, try_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -89,7 +89,7 @@ _HAS_TRIGGER = (
     "SELECT 1 FROM information_schema.triggers "
     "WHERE event_object_schema = COALESCE(?, DATABASE()) AND event_object_table = ? LIMIT 1"
 )
-_MARK_OR_NAME = re.compile(r"\?|(`[^`]*`)")
+_PLACEHOLDER_OR_IDENTIFIER = re.compile(r"\?|(`[^`]*`)")
 _CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _INNODB_MAX_COLUMNS = 1017
 _INNODB_POINTER = 22
@@ -184,7 +184,7 @@ class _Mysql(Dialect):
             if connection.session is not None:
                 self.who_am_i = who_am_i
         if self.who_am_i and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
-            self.session_setup = (*self.session_setup, MARK_SESSION)
+            self.session_setup = (*self.session_setup, TAG_SESSION_SQL)
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, MysqlConnection)
@@ -302,7 +302,7 @@ class _Mysql(Dialect):
     def quoted(self, name: str) -> str:
         return "`" + name.replace("`", "``") + "`"
 
-    def mark(self, number: int) -> str:
+    def placeholder(self, number: int) -> str:
         return "?"
 
     def key_type(self, length: int) -> str:
@@ -342,7 +342,7 @@ class _Mysql(Dialect):
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN as plain text, because TiDB 6.0 to 6.4 close the connection if it is prepared."""
-        await connection.command("EXPLAIN " + _MARK_OR_NAME.sub(lambda found: found[1] or "''", sql))
+        await connection.command("EXPLAIN " + _PLACEHOLDER_OR_IDENTIFIER.sub(lambda found: found[1] or "''", sql))
 
     def too_wide(self, count: int, length: int) -> str:
         if count >= self._max_columns:

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MysqlObjects"]
 
-_MARK = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
+_OWNERSHIP_MARKER = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
 _VIEW = "a view"
 _OF_TABLES = "FROM information_schema.tables"
 _NUMBER_QUERIES = (
@@ -70,7 +70,7 @@ class _Signs(NamedTuple):
     """The parts of a table's identity; unknown parts are empty. A view has a hash of its query in place of the table
     id."""
 
-    mark: str
+    marker: str
     number: str = ""
     created_s: str = ""
 
@@ -137,7 +137,9 @@ class MysqlObjects(Objects):
     async def _tables_in(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
         """Return the schema's tables, views and sequences with these names, ignoring case."""
         names = [] if "" in names else sorted(name.lower() for name in names)
-        chosen = "table_schema = ?" + (f" AND LOWER(table_name) IN ({self.dialect.marks(len(names))})" if names else "")
+        chosen = "table_schema = ?" + (
+            f" AND LOWER(table_name) IN ({self.dialect.placeholders(len(names))})" if names else ""
+        )
         columns = "table_schema, table_name, table_type, table_comment, UNIX_TIMESTAMP(create_time)"
         listed = await self.rows(f"SELECT {columns} {_OF_TABLES} WHERE {chosen}", schema, *names)
         kinds, queries = {row[2] for row in listed}, {}
@@ -148,8 +150,8 @@ class MysqlObjects(Objects):
         found = []
         for found_in, name, table_type, comment, created_s in listed:
             kind = table_type.lower() if table_type in ("VIEW", "SEQUENCE") else "table"
-            mark = _MARK.search(comment)
-            signs = _Signs(mark[0] if mark else "", numbers.get(f"{found_in}/{name}", ""), _whole(created_s))
+            marker = _OWNERSHIP_MARKER.search(comment)
+            signs = _Signs(marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole(created_s))
             if kind == "view":
                 signs = _Signs(_VIEW, _checksum(queries.get(name, "")))
             found.append(DatabaseObject(kind, found_in, name, self._reference(found_in, name), "/".join(signs)))
@@ -180,13 +182,13 @@ class MysqlObjects(Objects):
 
     def serial_of(self, identity: str) -> str:
         signs = _Signs.parse(identity)
-        return "" if signs.mark == _VIEW else signs.number
+        return "" if signs.marker == _VIEW else signs.number
 
     def lasting_identity(self, identity: str) -> str:
         """Return the table's comment marker, which survives an ``ALTER``, or the whole identity if there is no
         marker."""
-        mark = _Signs.parse(identity).mark
-        return mark if _MARK.fullmatch(mark) else identity
+        marker = _Signs.parse(identity).marker
+        return marker if _OWNERSHIP_MARKER.fullmatch(marker) else identity
 
     async def body_of(self, routine: DatabaseObject) -> str:
         rows = await self.rows(_LISTS["function"], routine.schema)
@@ -196,42 +198,42 @@ class MysqlObjects(Objects):
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
             then, now = _Signs.parse(recorded[key]), _Signs.parse(present[key])
-            has_only_mark = then == _Signs(then.mark)  # as recorded by version 0.4.0
-            if then.mark != now.mark:
+            has_only_mark = then == _Signs(then.marker)  # as recorded by version 0.4.0
+            if then.marker != now.marker:
                 continue
-            if (then.number and then.number == now.number) or (now.mark == _VIEW and has_only_mark):
+            if (then.number and then.number == now.number) or (now.marker == _VIEW and has_only_mark):
                 same.add(key)
-            elif now.mark != _VIEW and (has_only_mark or then.created_s == now.created_s):
+            elif now.marker != _VIEW and (has_only_mark or then.created_s == now.created_s):
                 doubtful[key] = now
         copies = await self._possible_copies(doubtful.values())
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
     async def _possible_copies(self, tables: Iterable[_Signs]) -> set[_Signs]:
         """Return the tables that may be copies, because another table has the same marker and is at least as old."""
-        if not (marked := [signs for signs in tables if _MARK.fullmatch(signs.mark)]):
+        if not (marked := [signs for signs in tables if _OWNERSHIP_MARKER.fullmatch(signs.marker)]):
             return set()
         times: dict[str, list[int]] = {}
         sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_OF_TABLES} WHERE table_comment LIKE ?"
         for comment, created_s in await self.rows(sql, "%(ycsbpy %)"):
-            if mark := _MARK.search(comment):
-                times.setdefault(mark[0], []).append(int(_whole(created_s)))
-        return {each for each in marked if sum(time <= int(each.created_s) for time in times.get(each.mark, ())) > 1}
+            if marker := _OWNERSHIP_MARKER.search(comment):
+                times.setdefault(marker[0], []).append(int(_whole(created_s)))
+        return {each for each in marked if sum(time <= int(each.created_s) for time in times.get(each.marker, ())) > 1}
 
-    async def add_marks(self, objects: Iterable[DatabaseObject]) -> bool:
+    async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
         """Append a random ownership marker to each table's comment. Views have no comment, and tables that the user may
         not alter are skipped."""
         tables = {each.reference: each for each in objects if each.kind == "table"}
         for schema in {each.schema for each in tables.values()}:
             names = [each.name for each in tables.values() if each.schema == schema]
-            chosen = f"table_schema = ? AND table_name IN ({self.dialect.marks(len(names))})"
+            chosen = f"table_schema = ? AND table_name IN ({self.dialect.placeholders(len(names))})"
             for name, comment in await self.rows(
                 f"SELECT table_name, table_comment {_OF_TABLES} WHERE {chosen}", schema, *names
             ):
                 if self._reference(schema, name) in tables:
-                    await self._add_mark(self._reference(schema, name), comment)
+                    await self._add_marker(self._reference(schema, name), comment)
         return bool(tables)
 
-    async def _add_mark(self, table: str, comment: str) -> None:
+    async def _add_marker(self, table: str, comment: str) -> None:
         plain = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
         marked = f"{plain} (ycsbpy {secrets.token_hex(6)})".strip()
         sql = f"ALTER TABLE {table} COMMENT = '{marked}'"

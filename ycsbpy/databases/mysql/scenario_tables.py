@@ -46,7 +46,7 @@ class MysqlTables(SqlTables):
         for schema in {schema for schema, _ in resolved.values()}:
             wanted = {folded(table): name for name, (there, table) in resolved.items() if there == schema}
             sql = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema = ? AND table_name IN "
-            rows = await self._rows(f"{sql}({self._dialect.marks(len(wanted))})", schema, *wanted)
+            rows = await self._rows(f"{sql}({self._dialect.placeholders(len(wanted))})", schema, *wanted)
             engines |= {wanted[folded(table)]: engine for table, engine in rows if folded(table) in wanted}
         return engines
 

@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
 __all__ = [
     "IN_TRANSACTION",
-    "MARK_SESSION",
     "MODES_THAT_CHANGE_VALUES",
     "STATE",
+    "TAG_SESSION_SQL",
     "USUAL_SETUP",
     "corrections",
     "set_up",
@@ -29,7 +29,7 @@ USUAL_SETUP: tuple[str, ...] = (
     "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",  # prevents silent truncation of values
     "SET autocommit = 1",
 )
-MARK_SESSION = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
+TAG_SESSION_SQL = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
 """Takes a named lock by which ``waits.py`` recognises the sessions of all workers. The lock is never contended."""
 STATE = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
 """The query for the session settings that ``corrections`` takes. The LIMIT overrides ``sql_select_limit``."""

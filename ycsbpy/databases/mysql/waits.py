@@ -2,7 +2,7 @@
 sessions.
 
 These servers show no session names, and workers do not know each other's sessions. So each benchmark session holds a
-named lock (``MARK_SESSION``). That lock is missing behind a proxy and on Galera, so a session with the same user and
+named lock (``TAG_SESSION_SQL``). That lock is missing behind a proxy and on Galera, so a session with the same user and
 database also counts once it executes a prepared statement, which shells and most scripts never do.
 
 The process list shows a row lock wait as running. InnoDB reports these waits and their blockers, but only with the
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["MARK_COLUMN", "SESSIONS", "look_of", "mysql_sampler"]
+__all__ = ["SESSIONS", "SESSION_TAG_COLUMN", "look_of", "mysql_sampler"]
 
 _PAUSE_S = 0.25
 _MIN_PAUSE_S = 0.105
@@ -37,8 +37,8 @@ without a read."""
 _MAX_LOCK_WAITERS = 64
 """The maximum number of active sessions at which row locks are sampled. InnoDB blocks locking while it lists all
 waiter-blocker pairs, which would slow down more sessions noticeably."""
-MARK_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
-SESSIONS = f"""SELECT id, command, state, LEFT(info, 300){MARK_COLUMN}
+SESSION_TAG_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
+SESSIONS = f"""SELECT id, command, state, LEFT(info, 300){SESSION_TAG_COLUMN}
 FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""  # noqa: S608  constants
 _ROW_LOCKS = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx

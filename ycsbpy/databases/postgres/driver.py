@@ -265,7 +265,7 @@ class Postgres(Dialect):
     def quoted(self, name: str) -> str:
         return '"' + self.folded(name).replace('"', '""') + '"'
 
-    def mark(self, number: int) -> str:
+    def placeholder(self, number: int) -> str:
         return f"${number}"
 
     def key_type(self, length: int) -> str:

@@ -70,10 +70,10 @@ class CommandInfo:
     only_reads: bool = False
     blocks: bool = False
     key_index: int = 0
-    """The argument index of the first key. 0 if there is no key, or if the key follows ``key_mark``."""
+    """The argument index of the first key. 0 if there is no key, or if the key follows ``keyword_before_key``."""
     key_count_index: int = 0
     """The argument index of ``numkeys``, as in ``EVAL``. 0 if there is no such argument."""
-    key_mark: bytes = b""
+    keyword_before_key: bytes = b""
 
     @property
     def is_script(self) -> bool:
@@ -95,9 +95,9 @@ class CommandInfo:
     def key_of(self, words: Words) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""
         index = self.key_index
-        if self.key_mark:
+        if self.keyword_before_key:
             capitals = [command_word(word).upper() for word in words]
-            index = capitals.index(self.key_mark) + 1 if self.key_mark in capitals else 0
+            index = capitals.index(self.keyword_before_key) + 1 if self.keyword_before_key in capitals else 0
         if not 0 < index < len(words):
             return None
         if self.key_count_index and command_word(words[self.key_count_index]) == b"0":
@@ -177,8 +177,8 @@ def check_words(words: object) -> None:
 
 def check_multi(names: Sequence[str]) -> None:
     """Raise ``UsageError`` unless each ``MULTI`` has an ``EXEC``. An open one would queue other clients' commands."""
-    marks = [name for name in names if name in ("MULTI", "EXEC")]
-    if marks != ["MULTI", "EXEC"] * (len(marks) // 2):
+    markers = [name for name in names if name in ("MULTI", "EXEC")]
+    if markers != ["MULTI", "EXEC"] * (len(markers) // 2):
         raise NotSupportedError(f"MULTI and EXEC must be in one call, as clients share a connection; {ATOMIC_ADVICE}")
 
 
@@ -228,7 +228,7 @@ def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> Com
     search = _as_dict(_as_dict(specification[b"begin_search"])[b"spec"])
     keys = _as_dict(_as_dict(specification[b"find_keys"])[b"spec"])
     if b"keyword" in search:
-        return replace(info, key_mark=search[b"keyword"].upper())
+        return replace(info, keyword_before_key=search[b"keyword"].upper())
     if b"index" in search and b"keynumidx" in keys:
         first = search[b"index"]
         return replace(info, key_index=first + keys[b"firstkey"], key_count_index=first + keys[b"keynumidx"])

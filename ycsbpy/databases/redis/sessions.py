@@ -92,7 +92,7 @@ class RedisSessions(Sessions):
         self.statements = StatementTally()
         self.known: dict[object, _Command] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
-        self.known_marks: dict[object, _Command] = {}
+        self.multi_exec_cache: dict[object, _Command] = {}
         """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
         self._max_connection_sets = settings.pool_size or 1
         self.lanes = [Lane(router, self.seconds)]
@@ -113,7 +113,7 @@ class RedisSessions(Sessions):
 
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known, other.known_marks = StatementTally(), {}, {}
+        other.statements, other.known, other.multi_exec_cache = StatementTally(), {}, {}
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
@@ -145,7 +145,7 @@ class RedisSessions(Sessions):
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):
-            self.known_marks[words[0]] = command
+            self.multi_exec_cache[words[0]] = command
         elif self.rename_check is not None:
             self.rename_check.check(info, words)
         elif (
@@ -230,8 +230,8 @@ class RedisSession(Session):
         for words in pipeline:
             check_words(words)
             packed.append(packed_command(words))
-            mark = sessions.known_marks.get(words[0]) if len(words) == 1 else None
-            commands.append(mark or sessions.known.get(words[0]) or sessions.find(words))
+            marker = sessions.multi_exec_cache.get(words[0]) if len(words) == 1 else None
+            commands.append(marker or sessions.known.get(words[0]) or sessions.find(words))
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
             check_multi(names)

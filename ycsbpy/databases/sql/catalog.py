@@ -64,7 +64,7 @@ class SqlCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         metadata_table, about = await self.metadata_location(table)
-        sql = f"SELECT name, note FROM {metadata_table} WHERE about = {self._dialect.mark(1)} AND note <> ''"
+        sql = f"SELECT name, note FROM {metadata_table} WHERE about = {self._dialect.placeholder(1)} AND note <> ''"
 
         async def read(connection: SqlConnection) -> dict[str, str]:
             return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
@@ -75,7 +75,7 @@ class SqlCatalog(Catalog):
     async def write_note(self, table: str, name: str, text: str) -> None:
         dialect = self._dialect
         metadata_table, about = await self.metadata_location(table)
-        sql = f"INSERT INTO {metadata_table} (about, name, note) VALUES ({dialect.marks(3)}) "
+        sql = f"INSERT INTO {metadata_table} (about, name, note) VALUES ({dialect.placeholders(3)}) "
         sql += dialect.on_conflict(["about", "name"], ["note"])
 
         def write(connection: SqlConnection) -> Awaitable[int]:
@@ -94,7 +94,7 @@ class SqlCatalog(Catalog):
     async def delete_note(self, table: str, name: str) -> None:
         """Delete a metadata entry. Without the DELETE privilege, set it to an empty string, which counts as deleted."""
         metadata_table, about = await self.metadata_location(table)
-        where = f"WHERE about = {self._dialect.mark(1)} AND name = {self._dialect.mark(2)}"
+        where = f"WHERE about = {self._dialect.placeholder(1)} AND name = {self._dialect.placeholder(2)}"
         delete, empty = f"DELETE FROM {metadata_table} {where}", f"UPDATE {metadata_table} SET note = '' {where}"
         deleted = await self.run_admin(
             lambda connection: connection.change(delete, [about, name]), NO_TABLE, NOT_ALLOWED

@@ -302,7 +302,7 @@ class Dialect(Connector[SqlConnection]):
         """Return an SQL expression for a column's value without its padding."""
 
     @abstractmethod
-    def mark(self, number: int) -> str:
+    def placeholder(self, number: int) -> str:
         """Return the placeholder for a parameter, numbered from 1."""
 
     @abstractmethod
@@ -366,5 +366,5 @@ class Dialect(Connector[SqlConnection]):
         columns += [f"{self.quoted(name)} {value_type}" for name in fields]
         return f"CREATE TABLE IF NOT EXISTS {self.qualified(table)} ({', '.join(columns)})"
 
-    def marks(self, count: int, first: int = 1) -> str:
-        return ", ".join(self.mark(number) for number in range(first, first + count))
+    def placeholders(self, count: int, first: int = 1) -> str:
+        return ", ".join(self.placeholder(number) for number in range(first, first + count))

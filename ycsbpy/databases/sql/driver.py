@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import Names
     from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
-    from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
+    from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.ops import Operation, Row
 
@@ -98,7 +98,7 @@ class SqlDriver(Driver):
         self._table = config.text("table")
         self._own_tables: Sequence[str] = ()
         self._channels: Pool[SqlChannel] | None = None
-        self._types: dict[str, MarkTypes] = {}
+        self._types: dict[str, ParameterTypes] = {}
         self._server = ""
         self._has_clients = False
         self._all_clients = 1

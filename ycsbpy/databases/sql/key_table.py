@@ -98,15 +98,15 @@ class KeyTable:
             raise AccessError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
         return True
 
-    async def _send(self, session: SqlSession, text: str, values: Sequence[object], marks: str = "") -> Rows:
+    async def _send(self, session: SqlSession, text: str, values: Sequence[object], placeholders: str = "") -> Rows:
         """Fill a statement template with the table name and the placeholders, and send it.
 
         Statements that differ only in their number of placeholders share one entry in the report.
         """
         if not self._quoted and not await self._exists(session):
-            session.sessions.statement(_filled_in(text, "missing", marks))  # raises for a write
+            session.sessions.statement(_filled_in(text, "missing", placeholders))  # raises for a write
             return Rows()
-        whole = _filled_in(text, self._quoted, marks)
+        whole = _filled_in(text, self._quoted, placeholders)
         statement = session.sessions.known.get(whole)
         if statement is None:
             statement = session.statement_on_keys(whole, counted_as=_filled_in(text, self._quoted, "(…)"))
@@ -174,7 +174,7 @@ class KeyTable:
         version = _new_version()
         for keys in _parts(values):
             parameters = [version, *(each for key in keys for each in (key, values[key]))]
-            await self._send(session, text, parameters, _marks_for_rows(len(keys)))
+            await self._send(session, text, parameters, _placeholders_for_rows(len(keys)))
 
     async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
         """Send a statement for a list of keys, in chunks.
@@ -186,7 +186,7 @@ class KeyTable:
         for first in range(0, len(keys), _MAX_ROWS_PER_STATEMENT):
             part = list(keys[first : first + _MAX_ROWS_PER_STATEMENT])
             part += part[-1:] * ((1 << (len(part) - 1).bit_length()) - len(part))
-            rows += await self._send(session, text, part, _marks_for_keys(len(part)))
+            rows += await self._send(session, text, part, _placeholders_for_keys(len(part)))
         return rows
 
 
@@ -210,17 +210,17 @@ def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
 
 
 @lru_cache(maxsize=1000)
-def _filled_in(text: str, table: str, marks: str) -> str:
-    return text.format(table=table, marks=marks)
+def _filled_in(text: str, table: str, placeholders: str) -> str:
+    return text.format(table=table, marks=placeholders)
 
 
 @cache
-def _marks_for_keys(count: int) -> str:
+def _placeholders_for_keys(count: int) -> str:
     return "(" + ", ".join(f"${number + 1}" for number in range(count)) + ")"
 
 
 @cache
-def _marks_for_rows(count: int) -> str:
+def _placeholders_for_rows(count: int) -> str:
     """Return the placeholders for a VALUES list of ``count`` rows, which share ``$1`` as their version."""
     return ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(count))
 

@@ -93,7 +93,7 @@ class BlockTransaction(SqlTransaction):
             caller = frame.f_code.co_filename, frame.f_lineno
             insert = PlainInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
             sessions.merged[text] = insert
-        if insert is None or self.has_ended or insert.marks != len(values):
+        if insert is None or self.has_ended or insert.placeholder_count != len(values):
             self._send_all()
             return super().sql(text, values)
         size = sum(map(self._size_of, values))

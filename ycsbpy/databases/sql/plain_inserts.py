@@ -49,7 +49,7 @@ _HARMLESS_FUNCTIONS = re.compile(
     "|concat|repeat|[lr]pad|round|floor|abs|coalesce|nullif|cast|(var)?char|decimal|numeric|point|to_tsvector"
     "|json_object|jsonb?_build_object"
 )
-_MARK = re.compile(r"\$([0-9]+)")
+_PLACEHOLDER = re.compile(r"\$([0-9]+)")
 _FIELD = re.compile(
     r"""\s* (?: \$(?P<mark>[0-9]+) | (?P<integer>-?[0-9]+) | '(?P<text>[^']*)' | (?P<null>null)
               | (?P<boolean>true|false) | (?P<fraction>-?[0-9]+\.[0-9]+)
@@ -71,7 +71,7 @@ class _Parts(NamedTuple):
 class _Field(NamedTuple):
     """The data source of one ``COPY`` column: a parameter index, or the constant if the index is -1."""
 
-    mark: int
+    parameter_index: int
     constant: object
     writers: Writers
 
@@ -103,7 +103,7 @@ class PlainInsert(Insert):
     def __init__(self, parts: _Parts, dialect: Dialect, counts: Statement, caller: tuple[str, int]) -> None:
         """Set up merging for a parsed INSERT. ``caller`` is the file and line that first used the statement."""
         self.parts, self.caller = parts, caller
-        self.marks, self.row_bytes = len(set(_MARK.findall(parts.row))), len(parts.row)
+        self.placeholder_count, self.row_bytes = len(set(_PLACEHOLDER.findall(parts.row))), len(parts.row)
         self._dialect, self._counts = dialect, counts
         self.single = Preparation(dialect.syntax, counts, only_stores=True).statement(parts.head + parts.row)
         """The prepared statement for one row."""
@@ -121,7 +121,7 @@ class PlainInsert(Insert):
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
             statement = self._statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
-            self._copy = statement, [(field.mark, field.constant, field.writers) for field in fields]
+            self._copy = statement, [(field.parameter_index, field.constant, field.writers) for field in fields]
 
     def calls_for(self, batch: Batch) -> Iterator[Call]:
         """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
@@ -149,20 +149,20 @@ class PlainInsert(Insert):
     def _with_parameters(self, batch: Batch, first: int) -> tuple[Call, int]:
         """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
         parameter types of ``single``."""
-        marks = self.marks
-        rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, marks)))
+        placeholder_count = self.placeholder_count
+        rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, placeholder_count)))
         statement = self._statement(
-            self.parts.head.encode() + _numbered_rows(self.parts.row, marks, rows),
+            self.parts.head.encode() + _numbered_rows(self.parts.row, placeholder_count, rows),
             id=1,
             is_uncached=True,
-            order=range(rows * marks),
+            order=range(rows * placeholder_count),
             types=self.single.types,
-            origins=[*range(marks)] * rows,
+            origins=[*range(placeholder_count)] * rows,
         )
         return (statement, self._values(batch, first, rows)), rows
 
     def _values(self, batch: Batch, first: int, rows: int) -> Sequence[object]:
-        return batch.values[first * self.marks : (first + rows) * self.marks]
+        return batch.values[first * self.placeholder_count : (first + rows) * self.placeholder_count]
 
     def _statement(self, text: bytes, **options: Any) -> SqlStatement:
         options |= {"plain_value": self._dialect.syntax.plain_value, "counts": self._counts}
@@ -170,10 +170,12 @@ class PlainInsert(Insert):
 
 
 @lru_cache(maxsize=16)
-def _numbered_rows(row: str, marks: int, count: int) -> bytes:
+def _numbered_rows(row: str, placeholder_count: int, count: int) -> bytes:
     """Repeat a row with new placeholders: ``($1, $2),($3, $4)``."""
-    template = _MARK.sub(r"${\1}", row.replace("{", "{{").replace("}", "}}"))
-    return ",".join(template.format(*range(each * marks, (each + 1) * marks + 1)) for each in range(count)).encode()
+    template = _PLACEHOLDER.sub(r"${\1}", row.replace("{", "{{").replace("}", "}}"))
+    return ",".join(
+        template.format(*range(each * placeholder_count, (each + 1) * placeholder_count + 1)) for each in range(count)
+    ).encode()
 
 
 def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequence[TargetColumn]:

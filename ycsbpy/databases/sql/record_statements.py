@@ -60,24 +60,24 @@ class Statements:
     def _read(self, table: str, fields: Names | None) -> tuple[str, Names]:
         """Build the SELECT for one record. Its parameter is the key."""
         select, names = self._select(table, fields, with_key=fields == ())
-        return f"{select} WHERE {KEY} = {self._dialect.mark(1)}", names
+        return f"{select} WHERE {KEY} = {self._dialect.placeholder(1)}", names
 
     def _read_many(self, table: str, fields: Names | None, count: int) -> tuple[str, Names]:
         """Build the SELECT for ``count`` keys, which are its parameters. The last result column is the key."""
         select, names = self._select(table, fields, with_key=True)
-        return f"{select} WHERE {KEY} IN ({self._dialect.marks(count)})", names
+        return f"{select} WHERE {KEY} IN ({self._dialect.placeholders(count)})", names
 
     def _scan(self, table: str, fields: Names | None) -> tuple[str, Names]:
         """Build the SELECT for a scan. Its parameters are the start key and the row limit. The last result column is
         the key."""
         select, names = self._select(table, fields, with_key=True)
-        mark = self._dialect.mark
-        return f"{select} WHERE {KEY} >= {mark(1)} ORDER BY {KEY} LIMIT {mark(2)}", names
+        placeholder = self._dialect.placeholder
+        return f"{select} WHERE {KEY} >= {placeholder(1)} ORDER BY {KEY} LIMIT {placeholder(2)}", names
 
     def plain_insert(self, table: str, fields: Names, count: int) -> str:
         """Build an INSERT without an upsert clause, which fails if a record exists."""
         dialect, width = self._dialect, 1 + len(fields)
-        rows = ", ".join(f"({dialect.marks(width, 1 + row * width)})" for row in range(count))
+        rows = ", ".join(f"({dialect.placeholders(width, 1 + row * width)})" for row in range(count))
         return f"INSERT INTO {self._name(table)} ({', '.join([KEY, *map(dialect.quoted, fields)])}) VALUES {rows}"
 
     def _insert(self, table: str, fields: Names, count: int) -> str:
@@ -90,14 +90,16 @@ class Statements:
 
     def _update(self, table: str, fields: Names) -> str:
         """Build the UPDATE for one record. Its parameters are the fields, then the key."""
-        quoted, mark = self._dialect.quoted, self._dialect.mark
-        changes = ", ".join(f"{quoted(name)} = {mark(number)}" for number, name in enumerate(fields, 1))
-        return f"UPDATE {self._name(table)} SET {changes or f'{KEY} = {KEY}'} WHERE {KEY} = {mark(len(fields) + 1)}"
+        quoted, placeholder = self._dialect.quoted, self._dialect.placeholder
+        changes = ", ".join(f"{quoted(name)} = {placeholder(number)}" for number, name in enumerate(fields, 1))
+        return (
+            f"UPDATE {self._name(table)} SET {changes or f'{KEY} = {KEY}'} WHERE {KEY} = {placeholder(len(fields) + 1)}"
+        )
 
     def _delete(self, table: str, count: int) -> str:
         """Build the DELETE for ``count`` keys, which are its parameters."""
-        marks = self._dialect.marks(count)
-        condition = f"= {marks}" if count == 1 else f"IN ({marks})"
+        placeholders = self._dialect.placeholders(count)
+        condition = f"= {placeholders}" if count == 1 else f"IN ({placeholders})"
         return f"DELETE FROM {self._name(table)} WHERE {KEY} {condition}"
 
     def _select(self, table: str, fields: Names | None, *, with_key: bool) -> tuple[str, Names]:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.channels import Channels
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import Target
-    from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
+    from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.sessions import Example
 
@@ -86,7 +86,7 @@ class SqlSessions(Sessions):
         for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         for_scripts: type[SqlSession],
         key_calls: Callable[[SqlSession], Access],
-        parameter_types: dict[str, MarkTypes],
+        parameter_types: dict[str, ParameterTypes],
     ) -> None:
         self.for_refusals, self.for_scripts = for_refusals, for_scripts
         self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.common.sampler import Look, Sampler
 from ycsbpy.databases.common.watcher import Reading, Sample, chosen, translated
 from ycsbpy.databases.mysql.counters import show_values
-from ycsbpy.databases.mysql.waits import MARK_COLUMN, SESSIONS, look_of
+from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS, look_of
 from ycsbpy.databases.tidb import summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobs
 from ycsbpy.errors import ClusterError
@@ -140,7 +140,7 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
             return Look(())
         involved = {*holders, *holders.values()}
         locks = [(session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS) if trx in involved]
-        query = SESSIONS.replace("processlist", "cluster_processlist").replace(MARK_COLUMN, "")
+        query = SESSIONS.replace("processlist", "cluster_processlist").replace(SESSION_TAG_COLUMN, "")
         sessions = await connection.rows(query)
         found = look_of([(number, command, b"", text) for number, command, _, text in sessions], locks, ours)
         holder = Activity.STORE_WRITE if found.holder is Activity.LOG else found.holder

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
-from ycsbpy.report.chart import Level, Line, Mark, Panel, render_chart
+from ycsbpy.report.chart import EventMarker, Level, Line, Panel, render_chart
 from ycsbpy.report.table_regions import regions_of
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
         name,
         "Throughput and latency over time",
         panels,
-        _marks(summary, events),
+        _event_markers(summary, events),
         begin=0,
         end=windows[-1].end_ns / NS_PER_SECOND,
         wall_s=summary.started_wall_ns / NS_PER_SECOND,
@@ -151,9 +151,9 @@ def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
     ]
 
 
-def _marks(summary: Summary, events: Iterable[ClusterEvent]) -> list[Mark]:
+def _event_markers(summary: Summary, events: Iterable[ClusterEvent]) -> list[EventMarker]:
     return [
-        Mark(
+        EventMarker(
             (event.wall_ns - summary.started_wall_ns) / NS_PER_SECOND,
             event.text,
             event.text if event.kind in IMPORTANT else "",

@@ -10,7 +10,7 @@ from shared_servers import on
 from slow_proxy import Proxy
 
 import ycsbpy
-from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
+from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.scenario.script import Script
 
 CLIENTS = 3
@@ -104,7 +104,7 @@ def test_rows_that_are_not_converted_are_counted_like_those_of_a_copied_scenario
 
 @on(PostgreSQL)
 def test_connections_and_operations_share_one_type_lookup(server, monkeypatch):
-    monkeypatch.setattr(MarkTypes, "max_wait_s", 60)
+    monkeypatch.setattr(ParameterTypes, "max_wait_s", 60)
     scenario, all_clients = ycsbpy.Scenario("lookups"), asyncio.Barrier(CLIENTS)
 
     async def add(db, draw):

@@ -79,7 +79,7 @@ class BatchLog(NamedTuple):
         return [] if isinstance(page, Result) else page
 
     async def _query_page(self, connection: SqlConnection, after: str) -> list[range]:
-        where = f"about = {self.dialect.mark(1)} AND name > {self.dialect.mark(2)}"
+        where = f"about = {self.dialect.placeholder(1)} AND name > {self.dialect.placeholder(2)}"
         sql = f"SELECT name, note FROM {self.metadata_table} WHERE {where} ORDER BY name LIMIT {_PAGE_ROWS}"
         return [range(int(first), int(end)) for first, end in await connection.rows(sql, [self.key, after])]
 
@@ -96,7 +96,7 @@ class BatchLog(NamedTuple):
         """Replace rows by their union, unless another process has merged one of them, or a failover has lost one."""
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
-        chosen = f"FROM {self.metadata_table} WHERE about = '{self.key}' AND name IN ({self.dialect.marks(_PAGE_ROWS)})"
+        chosen = f"FROM {self.metadata_table} WHERE about = '{self.key}' AND name IN ({self.dialect.placeholders(_PAGE_ROWS)})"
         rows = ", ".join(f"('{self.key}', '{entry.start}', '{entry.stop}')" for entry in _merged(entries))
         async with self._transaction(connection):
             locked = await connection.rows(f"SELECT name, note {chosen} FOR UPDATE", names)

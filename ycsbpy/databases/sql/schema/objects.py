@@ -142,7 +142,7 @@ class Objects(ABC):
         same = set(await self.same(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 
-    async def add_marks(self, objects: Iterable[DatabaseObject]) -> bool:
+    async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
         """Add ownership markers to new objects, if the database needs them for identification. Return whether any
         object changed."""
         return False

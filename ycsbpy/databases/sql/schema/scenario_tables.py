@@ -68,7 +68,7 @@ class SqlTables(OwnTables):
         return (await self._objects.session_state()).database
 
     async def claim(self, names: Sequence[str]) -> dict[str, str]:
-        await self._objects.add_marks((await self._objects.tables(names)).values())
+        await self._objects.add_ownership_markers((await self._objects.tables(names)).values())
         return await self.identities(names)
 
     def guard(self, rights: Rights) -> Guard:
@@ -104,7 +104,9 @@ class SqlTables(OwnTables):
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
         metadata_table, about = await self._catalog.metadata_location(table)
-        rows = await self._rows(f"SELECT about, note FROM {metadata_table} WHERE name = {self._dialect.mark(1)}", name)
+        rows = await self._rows(
+            f"SELECT about, note FROM {metadata_table} WHERE name = {self._dialect.placeholder(1)}", name
+        )
         return {row[0]: row[1] for row in rows if row[0] != about}
 
     @abstractmethod

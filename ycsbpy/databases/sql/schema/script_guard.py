@@ -385,7 +385,7 @@ class ScriptGuard(Guard):
         owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.KEPT], by_owner[Owner.NEW]
         if not self.rights.purpose.is_of_load:
             return Holdings(list(tables), owned, kept, of_before_run=new)
-        if await self._objects.add_marks(new):
+        if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.find_again(new)).values())
         return Holdings(list(tables), [*owned, *new], kept)
 

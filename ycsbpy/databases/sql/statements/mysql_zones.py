@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
     from typing import Any
 
-__all__ = ["find_marks_in_utc"]
+__all__ = ["find_utc_placeholders"]
 
 _COLUMNS = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
     FROM information_schema.columns
@@ -32,7 +32,7 @@ class _Column(NamedTuple):
     type: str
 
 
-def find_marks_in_utc(text: str) -> Generator[LookupRequest, Sequence[tuple[Any, ...]], set[int]]:
+def find_utc_placeholders(text: str) -> Generator[LookupRequest, Sequence[tuple[Any, ...]], set[int]]:
     """Return the text offsets of the placeholders whose datetimes must stay in UTC.
 
     This generator yields a catalog query, and the connection sends back its rows.

@@ -20,13 +20,13 @@ __all__ = [
     "MYSQL",
     "POSTGRES",
     "Effect",
-    "Mark",
     "Parsed",
+    "Placeholder",
     "PlaceholderContext",
     "Syntax",
     "cache_size_for",
     "calls_procedure",
-    "find_marks",
+    "find_placeholders",
     "parse",
     "refuse_unsupported",
     "split_pieces",
@@ -79,7 +79,7 @@ class PlaceholderContext(Enum):
     ELSEWHERE = auto()
 
 
-class Mark(NamedTuple):
+class Placeholder(NamedTuple):
     """One occurrence of a placeholder in an SQL text. Parameters are indexed from 0, so ``$1`` has the index 0."""
 
     value: int
@@ -106,7 +106,7 @@ _MAX_SHORT_TEXTS, _MAX_LONG_TEXTS, _SHORT_TEXT_LENGTH = 25_000, 2000, 200
 _MYSQL_PLACEHOLDER = "\0"
 """The internal placeholder character for MySQL. It must match ``kPlaceholder`` in
 ``ext/servers/mysql/literals.hpp``."""
-_MARK_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
+_PLACEHOLDER_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _SIGN = re.compile(r"[<>=!]+|\S")
 COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
 _BEFORE_CONDITIONS = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
@@ -131,12 +131,17 @@ def _parse(text: str, syntax: Syntax) -> Parsed:
     tokens = list(syntax.tokens.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
     effect = _effect(words)
-    marks = [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
-    order = [int(mark["mark"]) - 1 for mark in marks]
+    placeholders = (
+        [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
+    )
+    order = [int(placeholder["mark"]) - 1 for placeholder in placeholders]
     if len(order) > MAX_PARAMETERS or set(order) != set(range(len(set(order)))):
         raise UsageError(f"db.sql: number the placeholders from $1 without a gap, up to ${MAX_PARAMETERS}")
     if syntax.is_mysql:
-        starts, ends = [0, *(mark.end() for mark in marks)], [*(mark.start() for mark in marks), len(text)]
+        starts, ends = (
+            [0, *(placeholder.end() for placeholder in placeholders)],
+            [*(placeholder.start() for placeholder in placeholders), len(text)],
+        )
         text = _MYSQL_PLACEHOLDER.join(text[start:end] for start, end in zip(starts, ends, strict=True))
     else:
         order = sorted(set(order))
@@ -159,19 +164,21 @@ def _words(text: str, syntax: Syntax) -> Iterator[str]:
     return (token["word"].lower() for token in syntax.tokens.finditer(text) if token["word"])
 
 
-def find_marks(text: str, syntax: Syntax) -> list[Mark]:
+def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
     """Return a statement's placeholders, each with its syntactic context."""
     pieces = list(split_pieces(text, syntax))
     names = [piece[0].lower() for piece in pieces]
-    marks = []
+    placeholders = []
     for at, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
-            mark = Mark(int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, at))
-            if mark.context in (PlaceholderContext.IN, PlaceholderContext.NOT_IN):
-                operator = at - (3 if mark.context is PlaceholderContext.NOT_IN else 2)
-                mark = mark._replace(width=_width(names, operator - 1), end_of_list=pieces[at + 1].end())
-            marks.append(mark)
-    return marks
+            placeholder = Placeholder(
+                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, at)
+            )
+            if placeholder.context in (PlaceholderContext.IN, PlaceholderContext.NOT_IN):
+                operator = at - (3 if placeholder.context is PlaceholderContext.NOT_IN else 2)
+                placeholder = placeholder._replace(width=_width(names, operator - 1), end_of_list=pieces[at + 1].end())
+            placeholders.append(placeholder)
+    return placeholders
 
 
 def split_pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
@@ -263,7 +270,7 @@ def _has_values(words: list[str]) -> bool:
 
 
 def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
-    tokens = re.compile("|".join((*skipped, _MARK_OR_WORD)), re.DOTALL)
+    tokens = re.compile("|".join((*skipped, _PLACEHOLDER_OR_WORD)), re.DOTALL)
     return Syntax(tokens, skipped, is_mysql, mysql_value if is_mysql else postgres_value)
 
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     LookupGenerator = Generator["LookupRequest", Sequence[tuple[int, ...]] | str, Outcome]
     """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
-__all__ = ["LookupRequest", "MarkTypes"]
+__all__ = ["LookupRequest", "ParameterTypes"]
 
 # PostgreSQL type OIDs
 _INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
@@ -84,25 +84,25 @@ class _DescribeResult(NamedTuple):
     types."""
 
     given: Sequence[int]
-    marks: Sequence[int]
+    parameters: Sequence[int]
     columns: Sequence[int]
 
 
-class MarkTypes:
+class ParameterTypes:
     """The PostgreSQL parameter types chosen for one statement, shared by all connections."""
 
     max_wait_s = 0.5
     """The maximum wait for another connection's type lookup, which may be blocked by a lock that the waiting connection
     holds."""
 
-    def __init__(self, text: bytes, marks: int, *, compared: Collection[int], are_stored: bool) -> None:
+    def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], are_stored: bool) -> None:
         """Start with no types chosen.
 
         ``compared`` has the parameters that form one entire side of a comparison. ``are_stored`` means that the
         statement only inserts its parameters.
         """
-        self.text, self.marks, self.compared, self.are_stored = text, marks, compared, are_stored
-        self.chosen = [_NOT_CHOSEN] * (marks * len(Kind))
+        self.text, self.parameter_count, self.compared, self.are_stored = text, parameter_count, compared, are_stored
+        self.chosen = [_NOT_CHOSEN] * (parameter_count * len(Kind))
         """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
         """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
@@ -138,20 +138,20 @@ class MarkTypes:
 
         A parameter has several values in an IN list or a multi-row insert.
         """
-        kinds = [Kind.NULL] * self.marks
+        kinds = [Kind.NULL] * self.parameter_count
         is_missing = False
-        for mark, kind in values:
-            has_no_type = self.chosen[mark * len(Kind) + kind] == _NOT_CHOSEN
+        for index, kind in values:
+            has_no_type = self.chosen[index * len(Kind) + kind] == _NOT_CHOSEN
             is_missing |= has_no_type
-            if kind != Kind.NULL and (has_no_type or kinds[mark] == Kind.NULL):
-                kinds[mark] = Kind(kind)
+            if kind != Kind.NULL and (has_no_type or kinds[index] == Kind.NULL):
+                kinds[index] = Kind(kind)
         return kinds if is_missing else None
 
     def _store_types(self, kinds: Sequence[Kind], types: Sequence[int]) -> None:
         """Store the chosen types. ``NULL`` gets the type of the parameter's first value, so it needs no separate
         prepared statement."""
-        for mark, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
-            first = mark * len(Kind)
+        for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
+            first = index * len(Kind)
             if max(self.chosen[first + 1 : first + len(Kind)]) == _NOT_CHOSEN:
                 self.chosen[first + Kind.NULL] = chosen_type
             if kind != Kind.NULL:
@@ -162,7 +162,7 @@ class _Choice:
     """Finds the best parameter types for one combination of value kinds, by having the server describe the
     statement."""
 
-    def __init__(self, statement: MarkTypes, kinds: Sequence[Kind], is_in_transaction: bool) -> None:
+    def __init__(self, statement: ParameterTypes, kinds: Sequence[Kind], is_in_transaction: bool) -> None:
         self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction
         self._last_error = ""
 
@@ -171,16 +171,18 @@ class _Choice:
         if best is None:
             return None
         kinds = dict(enumerate(self._kinds))
-        wrong = [mark for mark, kind in kinds.items() if best.marks[mark] in _WRONG_INFERENCES.get(kind, ())]
-        best = yield from self._changed(best, {mark: _OWN_TYPES[kinds[mark]] for mark in wrong})
+        wrong = [index for index, kind in kinds.items() if best.parameters[index] in _WRONG_INFERENCES.get(kind, ())]
+        best = yield from self._changed(best, {index: _OWN_TYPES[kinds[index]] for index in wrong})
         better = yield from self._better_types(best)
         best = yield from self._changed(best, better, keeps_columns=True)
         if self._statement.are_stored:  # so that a text has the type of the numbers in its column
-            return best.marks
-        types = [best.marks[mark] if kind in _WRITTEN_BY_TYPE else best.given[mark] for mark, kind in kinds.items()]
-        for mark in self._statement.compared:
-            if kinds[mark] >= Kind.LIST and types[mark] in (_TEXT, _CHAR):
-                types[mark] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
+            return best.parameters
+        types = [
+            best.parameters[index] if kind in _WRITTEN_BY_TYPE else best.given[index] for index, kind in kinds.items()
+        ]
+        for index in self._statement.compared:
+            if kinds[index] >= Kind.LIST and types[index] in (_TEXT, _CHAR):
+                types[index] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
         return types
 
     def _first_accepted(self) -> LookupGenerator[_DescribeResult | None]:
@@ -204,32 +206,36 @@ class _Choice:
 
     def _better_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
         """Return the parameters that should use the server's inferred type, because it represents the same value."""
-        marks = [mark for mark in range(len(self._kinds)) if best.given[mark] != _INFERRED and self._may_improve(mark)]
-        inferred = yield from self._changed(best, dict.fromkeys(marks, _INFERRED))
-        better = {mark: found for mark in marks if (found := self._better_type(mark, inferred.marks[mark]))}
+        candidates = [
+            index for index in range(len(self._kinds)) if best.given[index] != _INFERRED and self._may_improve(index)
+        ]
+        inferred = yield from self._changed(best, dict.fromkeys(candidates, _INFERRED))
+        better = {
+            index: found for index in candidates if (found := self._better_type(index, inferred.parameters[index]))
+        }
         # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
         # point tests for that: md5($1), which is meaningful for bytes, rejects it.
-        of_bytes = [mark for mark in better if self._kinds[mark] == Kind.BYTES]
+        of_bytes = [index for index in better if self._kinds[index] == Kind.BYTES]
         with_points = yield from self._changed(best, dict.fromkeys(of_bytes, _POINT))
-        return {mark: better[mark] for mark in better if mark not in of_bytes or with_points.given[mark] == _POINT}
+        return {index: better[index] for index in better if index not in of_bytes or with_points.given[index] == _POINT}
 
-    def _may_improve(self, mark: int) -> bool:
-        kind = self._kinds[mark]
+    def _may_improve(self, index: int) -> bool:
+        kind = self._kinds[index]
         if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):
             return self._statement.are_stored
         if kind in (Kind.WHOLE_DECIMAL, Kind.INTERVAL):
-            return mark in self._statement.compared
+            return index in self._statement.compared
         return kind in (Kind.FLOAT, Kind.WHOLE_FLOAT, Kind.BYTES)
 
-    def _better_type(self, mark: int, inferred: int) -> int | None:
-        kind = self._kinds[mark]
+    def _better_type(self, index: int, inferred: int) -> int | None:
+        kind = self._kinds[index]
         if kind == Kind.BYTES:
             return None if inferred == _BYTEA else inferred
         if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):  # so that all numbers of a column have one type
             return _TYPES_OF_STORED_INTEGERS.get(inferred)
         if kind == Kind.INTERVAL:
             return _TIME if inferred == _TIME else None
-        if inferred in _INTEGERS and kind != Kind.FLOAT and mark in self._statement.compared:
+        if inferred in _INTEGERS and kind != Kind.FLOAT and index in self._statement.compared:
             return _INT8
         return _NUMERIC if inferred == _NUMERIC else None
 
@@ -237,10 +243,12 @@ class _Choice:
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> LookupGenerator[_DescribeResult]:
         """Apply as many parameter type changes as the server accepts, by bisection."""
-        pairs = [(mark, new_type) for mark, new_type in changes.items() if new_type != start.given[mark]]
+        pairs = [(index, new_type) for index, new_type in changes.items() if new_type != start.given[index]]
         if not pairs:
             return start
-        changed = yield from self._describe([changes.get(mark, old_type) for mark, old_type in enumerate(start.given)])
+        changed = yield from self._describe(
+            [changes.get(index, old_type) for index, old_type in enumerate(start.given)]
+        )
         if changed is not None and (not keeps_columns or changed.columns == start.columns):
             return changed
         if len(pairs) > 1:

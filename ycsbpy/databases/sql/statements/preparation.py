@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
-from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_marks, parse, refuse_unsupported
-from ycsbpy.databases.sql.statements.postgres_types import MarkTypes
+from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_placeholders, parse, refuse_unsupported
+from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.shapes import Shapes
 from ycsbpy.wording import counted
@@ -28,10 +28,10 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
         for step in steps:
             refuse_unsupported(step.text, syntax)
         return [step.text for step in steps]
-    marks = len(set(parse(text, syntax).order))
-    if marks != len(values):
+    placeholders = len(set(parse(text, syntax).order))
+    if placeholders != len(values):
         raise TypeError(
-            f"the statement has {counted(marks, 'placeholder')}, but got {counted(len(values), 'value')}; "
+            f"the statement has {counted(placeholders, 'placeholder')}, but got {counted(len(values), 'value')}; "
             "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
         )
     for value in values:
@@ -44,7 +44,12 @@ class Preparation:
     """Builds native statements that share one statistics entry, ``counts``."""
 
     def __init__(
-        self, syntax: Syntax, counts: Statement, types: dict[str, MarkTypes] | None = None, *, only_stores: bool = False
+        self,
+        syntax: Syntax,
+        counts: Statement,
+        types: dict[str, ParameterTypes] | None = None,
+        *,
+        only_stores: bool = False,
     ) -> None:
         """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. ``only_stores`` means that the
         statement only inserts its parameters."""
@@ -57,7 +62,9 @@ class Preparation:
     def _reshaped(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
         return self._make(text, self._types(text) if short is None else short.types, origins, None)
 
-    def _make(self, text: str, types: MarkTypes | None, origins: Sequence[int], shapes: Shapes | None) -> SqlStatement:
+    def _make(
+        self, text: str, types: ParameterTypes | None, origins: Sequence[int], shapes: Shapes | None
+    ) -> SqlStatement:
         parsed = parse(text, self._syntax)
         return SqlStatement(
             **parsed._asdict(),
@@ -68,20 +75,24 @@ class Preparation:
             shapes=shapes,
         )
 
-    def _types(self, text: str) -> MarkTypes | None:
+    def _types(self, text: str) -> ParameterTypes | None:
         parsed = parse(text, self._syntax)
         if self._syntax.is_mysql or not parsed.order:
             return None
         if text in self._known_types:
             return self._known_types[text]
-        elsewhere = {mark.value for mark in find_marks(text, self._syntax) if mark.context not in _COMPARED}
+        elsewhere = {
+            placeholder.value
+            for placeholder in find_placeholders(text, self._syntax)
+            if placeholder.context not in _COMPARED
+        }
         compared = set(parsed.order) - elsewhere
-        types = MarkTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
+        types = ParameterTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
         self._known_types[text] = types
         return types
 
     def _shapes(self, text: str) -> Shapes | None:
-        marks = find_marks(text, self._syntax) if parse(text, self._syntax).order else []
-        if not any(self._syntax.is_mysql or mark.width for mark in marks):
+        placeholders = find_placeholders(text, self._syntax) if parse(text, self._syntax).order else []
+        if not any(self._syntax.is_mysql or placeholder.width for placeholder in placeholders):
             return None
-        return Shapes(text, marks, self._syntax, self._reshaped)
+        return Shapes(text, placeholders, self._syntax, self._reshaped)

@@ -14,7 +14,7 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.sql.statements.mysql_zones import find_marks_in_utc
+from ycsbpy.databases.sql.statements.mysql_zones import find_utc_placeholders
 from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderContext
 from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS, MICROSECOND
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Sequence
 
     from ycsbpy._native.channels import SqlStatement
-    from ycsbpy.databases.sql.statements.parsing import Mark, Syntax
+    from ycsbpy.databases.sql.statements.parsing import Placeholder, Syntax
 
     Shape = str | tuple[str, ...]
     """The placeholder template for a value, or one template per item for a list."""
@@ -46,7 +46,7 @@ class _Use(Enum):
 
 class _Shaped(NamedTuple):
     statement: SqlStatement
-    first_marks: dict[tuple[int, _Use], int]
+    first_placeholders: dict[tuple[int, _Use], int]
     """The index of the first new placeholder, for each original parameter and way of using it."""
 
 
@@ -57,19 +57,21 @@ class Shapes:
     ``short``, ``origins`` maps each placeholder to the one with the same type in ``short``.
     """
 
-    def __init__(self, text: str, marks: Sequence[Mark], syntax: Syntax, make: MakeStatement) -> None:
-        self._text, self._marks, self._is_mysql, self._make = text, marks, syntax.is_mysql, make
-        self._widths = {mark.value: mark.width for mark in marks if mark.width}
+    def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:
+        self._text, self._placeholders, self._is_mysql, self._make = text, placeholders, syntax.is_mysql, make
+        self._widths = {placeholder.value: placeholder.width for placeholder in placeholders if placeholder.width}
         conditions = [range(*found.span()) for found in _CONDITION.finditer(text)]
-        compared = (mark for mark in marks if mark.context is PlaceholderContext.COMPARED)
-        self._in_conditions = [mark.value for mark in compared if any(mark.start in each for each in conditions)]
+        compared = (placeholder for placeholder in placeholders if placeholder.context is PlaceholderContext.COMPARED)
+        self._in_conditions = [
+            placeholder.value for placeholder in compared if any(placeholder.start in each for each in conditions)
+        ]
         self._known: dict[tuple[Shape, ...], _Shaped] = {}
-        self._marks_in_utc: set[int] | None = None
+        self._utc_placeholders: set[int] | None = None
         self.needs_column_types = False
         """Whether the connection must run ``fetch_column_types`` and call ``fit`` again before sending."""
 
     def fetch_column_types(self) -> Generator[Any, Any, None]:
-        self._marks_in_utc = yield from find_marks_in_utc(self._text)
+        self._utc_placeholders = yield from find_utc_placeholders(self._text)
         self._known.clear()
         self.needs_column_types = False
 
@@ -90,7 +92,7 @@ class Shapes:
             shapes[number] = tuple(self._forms(items))
         shaped = self._shaped(tuple(shapes))
         new_values: list[object] = []
-        for number, use in shaped.first_marks:
+        for number, use in shaped.first_placeholders:
             if use is _Use.ITEMS:
                 new_values += lists[number]
             else:
@@ -117,63 +119,63 @@ class Shapes:
         return self._known[shapes]
 
     def _make_shaped(self, shapes: tuple[Shape, ...]) -> _Shaped:
-        text, first_marks = self._write(shapes)
+        text, first_placeholders = self._write(shapes)
         short_shapes = tuple(
             shape if isinstance(shape, str) else shape[: self._widths[number]] for number, shape in enumerate(shapes)
         )
         if short_shapes == shapes:
-            return _Shaped(self._make(text, None, ()), first_marks)
+            return _Shaped(self._make(text, None, ()), first_placeholders)
         short = self._shaped(short_shapes)
         origins: list[int] = []
-        for (number, use), first in short.first_marks.items():
+        for (number, use), first in short.first_placeholders.items():
             if use is _Use.ITEMS:
                 origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
             else:
                 origins.append(first)
-        return _Shaped(self._make(text, short.statement, origins), first_marks)
+        return _Shaped(self._make(text, short.statement, origins), first_placeholders)
 
     def _write(self, shapes: Sequence[Shape]) -> tuple[str, dict[tuple[int, _Use], int]]:
         pieces: list[str] = []
-        first_marks: dict[tuple[int, _Use], int] = {}
+        first_placeholders: dict[tuple[int, _Use], int] = {}
         count = written = 0
-        for mark in self._marks:
-            shape = shapes[mark.value]
-            use, forms = _use_at(mark, shape)
-            if self._marks_in_utc is None:
+        for placeholder in self._placeholders:
+            shape = shapes[placeholder.value]
+            use, forms = _use_at(placeholder, shape)
+            if self._utc_placeholders is None:
                 self.needs_column_types |= _MOMENT in forms
-            elif mark.start in self._marks_in_utc:
+            elif placeholder.start in self._utc_placeholders:
                 forms = [_PLAIN if form == _MOMENT else form for form in forms]
-            if (mark.value, use) not in first_marks:
-                first_marks[mark.value, use] = count
+            if (placeholder.value, use) not in first_placeholders:
+                first_placeholders[placeholder.value, use] = count
                 count += len(forms)
-            first = first_marks[mark.value, use]
-            new_marks = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
+            first = first_placeholders[placeholder.value, use]
+            new_placeholders = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
             if use is _Use.ITEMS:
-                pieces += self._text[written : mark.start], self._rest_of_list(new_marks, mark)
-                written = mark.end_of_list
+                pieces += self._text[written : placeholder.start], self._rest_of_list(new_placeholders, placeholder)
+                written = placeholder.end_of_list
             else:
-                pieces += self._text[written : mark.start], *new_marks
-                written = mark.end
+                pieces += self._text[written : placeholder.start], *new_placeholders
+                written = placeholder.end
         if count > MAX_PARAMETERS:
             raise TypeError(f"the lists for IN have more than the {MAX_PARAMETERS:,} values that a statement can have")
-        return "".join(pieces) + self._text[written:], first_marks
+        return "".join(pieces) + self._text[written:], first_placeholders
 
-    def _rest_of_list(self, marks: Sequence[str], mark: Mark) -> str:
+    def _rest_of_list(self, placeholders: Sequence[str], placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (``: the placeholders and the closing parenthesis."""
-        width = mark.width
-        items = marks or ["NULL"] * width
+        width = placeholder.width
+        items = placeholders or ["NULL"] * width
         if width > 1:
             items = [f"({', '.join(items[first : first + width])})" for first in range(0, len(items), width)]
-        return f"{', '.join(items)})" if marks else self._rest_of_empty_list(items[0], mark)
+        return f"{', '.join(items)})" if placeholders else self._rest_of_empty_list(items[0], placeholder)
 
-    def _rest_of_empty_list(self, nulls: str, mark: Mark) -> str:
+    def _rest_of_empty_list(self, nulls: str, placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (`` for an empty list, which SQL does not allow. The equivalent condition lets the
         server skip reading the table."""
-        if mark.context is PlaceholderContext.NOT_IN:
+        if placeholder.context is PlaceholderContext.NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
-        if _NOT.search(self._text, 0, mark.start) is None:  # NOT would bind more strongly than this AND
+        if _NOT.search(self._text, 0, placeholder.start) is None:  # NOT would bind more strongly than this AND
             return f"{nulls}) AND FALSE"
         return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
 
@@ -184,12 +186,12 @@ def _form_in_mysql(value: dt.datetime | dt.timedelta) -> str:
     return _PLAIN if value.utcoffset() is None else _MOMENT
 
 
-def _use_at(mark: Mark, shape: Shape) -> tuple[_Use, Sequence[str]]:
+def _use_at(placeholder: Placeholder, shape: Shape) -> tuple[_Use, Sequence[str]]:
     """Return how a value is bound at one placeholder, and the templates that replace the placeholder. Outside date
     arithmetic, an interval is sent as a ``TIME``."""
-    if isinstance(shape, tuple) and mark.width:
+    if isinstance(shape, tuple) and placeholder.width:
         return _Use.ITEMS, [_MOMENT if form == _MOMENT else _PLAIN for form in shape]
-    if shape == _INTERVAL and mark.context is PlaceholderContext.IN_SUM:
+    if shape == _INTERVAL and placeholder.context is PlaceholderContext.IN_SUM:
         return _Use.MICROSECONDS, [_INTERVAL]
     return _Use.WHOLE, [_MOMENT if shape == _MOMENT else _PLAIN]
 
