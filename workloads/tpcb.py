@@ -40,8 +40,8 @@ async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
     """)
 
 
-OWN = PREFIXES["ycsbpy"]
-INSERT_ACCOUNT = f"INSERT INTO {OWN}accounts (aid, bid, abalance, filler) VALUES ($1, $2, 0, '')"
+PREFIX = PREFIXES["ycsbpy"]
+INSERT_ACCOUNT = f"INSERT INTO {PREFIX}accounts (aid, bid, abalance, filler) VALUES ($1, $2, 0, '')"
 
 
 @tpcb.load
@@ -50,9 +50,9 @@ async def open_account(db: Db, draw: Draw) -> None:
     number = draw.number
     branch = number // ACCOUNTS_OF_BRANCH + 1
     if number % ACCOUNTS_OF_BRANCH == 0:
-        await db.sql(f"INSERT INTO {OWN}branches (bid, bbalance) VALUES ($1, 0)", branch)
+        await db.sql(f"INSERT INTO {PREFIX}branches (bid, bbalance) VALUES ($1, 0)", branch)
         for teller in range((branch - 1) * TELLERS_OF_BRANCH, branch * TELLERS_OF_BRANCH):
-            await db.sql(f"INSERT INTO {OWN}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
+            await db.sql(f"INSERT INTO {PREFIX}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
     await db.sql(INSERT_ACCOUNT, number + 1, branch)
 
 

@@ -33,7 +33,7 @@ from ycsbpy.config import Config, Placed
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import split_database
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, own_properties
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.workers import on_workers
 from ycsbpy.jobs.bench import run_job
@@ -217,7 +217,7 @@ def capacity(
     earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = capacity_search(minutes, call.executor(), max_rate)
     with call.on_given_table():
-        job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.own_workload)
+        job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.custom_workload)
         return call.do(job, earlier, junit, search)
 
 
@@ -335,7 +335,7 @@ class _Call:
         return split_database(self.database)[0] if self.driver is None else self.driver.name
 
     @property
-    def own_workload(self) -> Workload | None:
+    def custom_workload(self) -> Workload | None:
         return self.workload if isinstance(self.workload, Workload) else None
 
     def config(self) -> Config:
@@ -346,7 +346,7 @@ class _Call:
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
         if self.driver is not None:
-            extra = own_properties(self.driver)
+            extra = driver_specific_properties(self.driver)
         else:
             database, flags = split_database(self.database)
             extra = driver_properties(database, str(values.get("tikv.driver")))
@@ -360,14 +360,14 @@ class _Call:
         return config.with_value(name, str(check).lower(), "check")
 
     def on_given_table(self) -> AbstractContextManager[None]:
-        workload = self.own_workload
+        workload = self.custom_workload
         return nullcontext() if workload is None else borrowed_workload(workload, self.config())
 
     def job(self, command: Command) -> Job:
-        return job_for(command, self.name, self.config(), driver=self.driver, workload=self.own_workload)
+        return job_for(command, self.name, self.config(), driver=self.driver, workload=self.custom_workload)
 
     def resumed(self) -> Job:
-        if self.own_workload is not None:
+        if self.custom_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
         return resumed_job(self.name, self.config(), driver=self.driver)
 

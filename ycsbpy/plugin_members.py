@@ -10,19 +10,23 @@ from __future__ import annotations
 import inspect
 from typing import Any
 
-__all__ = ["OwnDefault", "has_method", "has_value"]
+__all__ = ["OverridableProperty", "has_method", "has_value"]
 
 _ABSENT = object()
 
 
 def has_method(plugin: object, base: type, name: str) -> bool:
     """Return whether a plugin instance or class overrides a method of ``base`` with a compatible signature."""
-    ours, theirs = getattr(base, name), inspect.getattr_static(plugin, name, None)
-    if theirs is ours or not (callable(theirs) or hasattr(type(theirs), "__get__")) or inspect.isdatadescriptor(theirs):
+    base_method, theirs = getattr(base, name), inspect.getattr_static(plugin, name, None)
+    if (
+        theirs is base_method
+        or not (callable(theirs) or hasattr(type(theirs), "__get__"))
+        or inspect.isdatadescriptor(theirs)
+    ):
         return False
     try:
         method = getattr(plugin, name)
-        parameters = list(inspect.signature(ours).parameters.values())
+        parameters = list(inspect.signature(base_method).parameters.values())
         if not isinstance(plugin, type) or not inspect.isfunction(theirs):  # it needs no self
             del parameters[0]
         keywords = {one.name: None for one in parameters if one.kind is one.KEYWORD_ONLY}
@@ -33,7 +37,7 @@ def has_method(plugin: object, base: type, name: str) -> bool:
         return False
     if inspect.isclass(method):
         return False
-    return inspect.iscoroutinefunction(ours) or not inspect.iscoroutinefunction(method)
+    return inspect.iscoroutinefunction(base_method) or not inspect.iscoroutinefunction(method)
 
 
 def has_value(plugin: object, name: str, kind: Any) -> bool:
@@ -44,7 +48,7 @@ def has_value(plugin: object, name: str, kind: Any) -> bool:
         return False
 
 
-class OwnDefault:
+class OverridableProperty:
     """Wraps a base class's read-only property, so that a plugin can still assign to an attribute of the same name."""
 
     def __init__(self, replaced: property) -> None:

@@ -20,22 +20,26 @@ LOCAL_SUFFIXES = (".localhost", ".internal")
 """Top-level domains that nobody can register."""
 
 
-def refusal(host: str, origin: str, own: Collection[str] = ()) -> str:
+def refusal(host: str, origin: str, server_names: Collection[str] = ()) -> str:
     """Return why a request with these ``Host`` and ``Origin`` headers must be rejected, or an empty string."""
-    if host and not _is_local(host, own):
+    if host and not _is_local(host, server_names):
         return f"Host {host[:80]} is refused: use this machine's IP address or localhost"
     if origin and (not host or origin.partition("://")[2].lower() != host.lower()):
         return f"Origin {origin[:80]} is refused: pages of other sites cannot use this server"
     return ""
 
 
-def _is_local(host: str, own: Collection[str]) -> bool:
+def _is_local(host: str, server_names: Collection[str]) -> bool:
     """Return whether a ``Host`` header is an IP address, or a name that no public web site can have."""
     try:
         name = urlsplit(f"//{host}").hostname or ""
     except ValueError:
         return False
-    if name in {own_name.lower() for own_name in own} or "." not in name.rstrip(".") or name.endswith(LOCAL_SUFFIXES):
+    if (
+        name in {own_name.lower() for own_name in server_names}
+        or "." not in name.rstrip(".")
+        or name.endswith(LOCAL_SUFFIXES)
+    ):
         return bool(name)
     try:
         ipaddress.ip_address(name)

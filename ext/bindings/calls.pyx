@@ -76,7 +76,7 @@ cdef class _Pending(_Future):
     cdef Call* call
     cdef Shape shape
     cdef Transaction transaction
-    cdef dict own  # results of a multi-key read, starting with the values that the transaction has cached
+    cdef dict local_values  # results of a multi-key read, starting with the values that the transaction has cached
     cdef int64_t ended_ns
 
     cdef object build_result(self):
@@ -89,8 +89,8 @@ cdef class _Pending(_Future):
         if self.shape == VALUES:
             for row in range(call.count):
                 if call.row_buffer[row].exists:
-                    self.own[key_of(call, row)] = value_of(call, row)
-            return self.own
+                    self.local_values[key_of(call, row)] = value_of(call, row)
+            return self.local_values
         if self.shape == NOTHING:
             return None
         return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
@@ -365,11 +365,11 @@ cdef class Access:
         self.add_key(pending.call, key)
         return pending
 
-    cdef _Pending read_many(self, CallKind kind, keys, dict own):
+    cdef _Pending read_many(self, CallKind kind, keys, dict local_values):
         if not keys:
-            return ready(own)
+            return ready(local_values)
         cdef _Pending pending = self.make(kind, VALUES)
-        pending.own = own
+        pending.local_values = local_values
         for key in keys:
             self.add_key(pending.call, key)
         return pending
@@ -419,7 +419,7 @@ cdef class Transaction:
     cdef CallTransaction state
     cdef dict writes  # buffered values by key; None deletes the key
     cdef dict locked  # values of the locked keys; None if the key is absent
-    cdef object own  # written and locked values as `OwnWrites`; None until a scan needs them
+    cdef object local_values  # written and locked values as `WriteOverlay`; None until a scan needs them
     cdef list waiting  # calls queued behind a state-changing call; None if there is no such call
     cdef object failure  # if set, the transaction can only be rolled back
     cdef bint has_ended
@@ -439,13 +439,13 @@ cdef class Transaction:
 
     def get_many(self, keys, *, bint to_write=False):
         self.check_open()
-        own, others = {}, []
+        local_values, others = {}, []
         for key in checked_keys(keys):
             if not self.knows(key):
                 others.append(key)
             elif (value := self.known(key)) is not None:
-                own[key] = value
-        return self.send(self.access.read_many(self.reading(to_write), others, own))
+                local_values[key] = value
+        return self.send(self.access.read_many(self.reading(to_write), others, local_values))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         if not self.writes and not self.locked:
@@ -453,10 +453,10 @@ cdef class Transaction:
         self.check_open()
         check(start, "key")
         check(end, "key")
-        if self.own is None:
-            self.own = self.access.caller.contract.OwnWrites()
-            self.own.update(self.locked | self.writes)
-        return self.own.scan(self._scan_stored, start, end, count, reverse=reverse, keys_only=keys_only)
+        if self.local_values is None:
+            self.local_values = self.access.caller.contract.WriteOverlay()
+            self.local_values.update(self.locked | self.writes)
+        return self.local_values.scan(self._scan_stored, start, end, count, reverse=reverse, keys_only=keys_only)
 
     def _scan_stored(self, start, end, count, *, bint reverse, bint keys_only):
         self.check_open()
@@ -468,8 +468,8 @@ cdef class Transaction:
         self.check_open()
         self.access.checked_ttl(ttl)
         self.writes[key] = value
-        if self.own is not None:
-            self.own.update({key: value})
+        if self.local_values is not None:
+            self.local_values.update({key: value})
         return DONE
 
     def put_many(self, pairs, *, ttl=None):
@@ -506,8 +506,8 @@ cdef class Transaction:
 
     cdef write(self, dict values):
         self.writes.update(values)
-        if self.own is not None:
-            self.own.update(values)
+        if self.local_values is not None:
+            self.local_values.update(values)
 
     cdef bint knows(self, key) except -1:
         return key in self.writes or key in self.locked
@@ -578,8 +578,8 @@ cdef class Transaction:
             for row in range(call.count):
                 key = key_of(call, row)
                 self.locked[key] = value_of(call, row)
-                if self.own is not None:
-                    self.own.update({key: self.known(key)})
+                if self.local_values is not None:
+                    self.local_values.update({key: self.known(key)})
         waiting, self.waiting = self.waiting, None
         for pending in waiting:
             self.send(pending)

@@ -85,12 +85,12 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
 
 
 cdef extern from "servers/postgres/own_statements.hpp" nogil:
-    cdef cppclass PostgresStatements "ycsbpy::postgres::OwnStatements"(StatementCodec):
+    cdef cppclass PostgresStatements "ycsbpy::postgres::ScenarioStatementCodec"(StatementCodec):
         PostgresStatements(string, size_t) except +
 
 
 cdef extern from "servers/mysql/own_statements.hpp" nogil:
-    cdef cppclass MysqlStatements "ycsbpy::mysql::OwnStatements"(StatementCodec):
+    cdef cppclass MysqlStatements "ycsbpy::mysql::ScenarioStatementCodec"(StatementCodec):
         MysqlStatements(size_t) except +
 
     bool write_with_literals "ycsbpy::mysql::write_with_literals"(Output&, string_view, vector[Parameter]&) except +
@@ -105,7 +105,7 @@ cdef extern from "servers/redis/own_replies.hpp" namespace "ycsbpy::redis" nogil
         array
         nil
 
-    cdef cppclass OwnReplies:
+    cdef cppclass ScenarioReplyParser:
         size_t max_bytes
         ReplyKind kind
         string_view text

@@ -118,7 +118,7 @@ cdef class DbCalls:
     cdef public dict _expected  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
     cdef Py_ssize_t _in_flight
-    cdef int64_t _own_since_ns
+    cdef int64_t _code_since_ns
     cdef bint _has_called
     cdef object _try_merge  # in a batch of a load: `WaitingRows.try_add`
     cdef object _merged_result  # the result of each insert that `_try_merge` accepts
@@ -252,8 +252,8 @@ cdef class DbCalls:
         """Stop timing the scenario's Python code, because the operation now waits for the database."""
         cdef DbCalls whole = self if self._outer is None else self._outer
         cdef int64_t own_ns
-        if whole._in_flight == 0 and whole._own_since_ns != 0:
-            own_ns = monotonic_ns() - whole._own_since_ns
+        if whole._in_flight == 0 and whole._code_since_ns != 0:
+            own_ns = monotonic_ns() - whole._code_since_ns
             whole._tally.sums.own_ns += own_ns
             if self._outer is not None and self._has_called:
                 whole._tally.sums.own_in_transactions_ns += own_ns
@@ -264,7 +264,7 @@ cdef class DbCalls:
         cdef DbCalls whole = self if self._outer is None else self._outer
         whole._in_flight -= 1
         if whole._in_flight == 0:
-            whole._own_since_ns = monotonic_ns()
+            whole._code_since_ns = monotonic_ns()
 
     cdef int check(self) except -1:
         if self._open or self._failure is not None or self._forgotten is not None:

@@ -1,7 +1,7 @@
 # A connection to Redis that many clients share. Part of channels.pyx. Validation, routing and error handling are in
 # ycsbpy/databases/redis/sessions.py.
 
-from cxx_channels cimport OwnReplies, ReplyKind, write_head, write_word
+from cxx_channels cimport ScenarioReplyParser, ReplyKind, write_head, write_word
 
 import numbers as _numbers
 from collections import deque as _deque
@@ -63,7 +63,7 @@ resume_with(<PyTypeObject*> Exchange, send_to_future)
 @cython.final
 cdef class RedisChannel(Channel):
     cdef Output out
-    cdef OwnReplies parser
+    cdef ScenarioReplyParser parser
     cdef object errors
     cdef int64_t call_limit_ns
     cdef list unsent

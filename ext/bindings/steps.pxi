@@ -75,7 +75,7 @@ cdef class _Performance(_Relay):
         cdef StepCall step = self.step
         cdef _Transaction transaction
         self.db._tally = step.tally
-        self.db._own_since_ns = monotonic_ns()
+        self.db._code_since_ns = monotonic_ns()
         self.client = get_value(step._client)
         if self.client is not None:
             self.client.db = self.db

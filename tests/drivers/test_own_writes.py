@@ -6,7 +6,7 @@ import random
 import pytest
 
 from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs
-from ycsbpy.drivers.own_writes import OwnWrites
+from ycsbpy.drivers.own_writes import WriteOverlay
 
 
 def key(number):
@@ -63,7 +63,7 @@ class CountedValues(dict):
 @pytest.mark.parametrize("change", ["put", "delete behind the scan", "delete the first", "delete the second"])
 def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
     async def work(size):
-        pairs, own, rows = MemoryPairs(), OwnWrites(), []
+        pairs, own, rows = MemoryPairs(), WriteOverlay(), []
         own.values = CountedValues()
         for number in range(2 * size + 9):
             pairs.write(key(number), b"stored")
@@ -89,6 +89,6 @@ def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
 
 
 def test_a_scan_need_not_go_beyond_enough_own_writes():
-    own = OwnWrites()
+    own = WriteOverlay()
     own.update({b"a": b"", b"b": None, b"c": b"", b"d": b""})
     assert [own.end_for(b"a", b"z", count) for count in (1, 2, 3, 2**70)] == [b"c", b"d", b"z", b"z"]

@@ -200,15 +200,15 @@ void threads_agree_on_the_inserts_of_a_shard() {
     ShardInserts shared(spec);
     ShardInserts alone(spec);
     std::vector<std::uint64_t> expected;
-    for (std::uint64_t own = 0; own < kInserts; ++own) {
-        expected.push_back(alone.overall(own));
+    for (std::uint64_t local = 0; local < kInserts; ++local) {
+        expected.push_back(alone.overall(local));
     }
     std::vector<std::thread> threads;
     for (int i = 0; i < 4; ++i) {
         threads.emplace_back([&] {
-            for (std::uint64_t own = 0; own < kInserts; ++own) {
-                CHECK(shared.overall(own) == expected[own]);
-                CHECK(shared.own(expected[own]) == own);
+            for (std::uint64_t local = 0; local < kInserts; ++local) {
+                CHECK(shared.overall(local) == expected[local]);
+                CHECK(shared.local(expected[local]) == local);
             }
         });
     }

@@ -344,25 +344,25 @@ void streams_are_found_as_in_a_map() {
     std::map<std::uint32_t, std::uint32_t> model;
     for (int step = 0; step < 50'000; ++step) {
         if (model.empty() || random() % 100 < (step / 10'000 % 2 == 0 ? 55 : 45)) {
-            const std::uint32_t id = table.next_own() + (random() % 50 == 0 ? 2 * (random() % 1000) : 0);
+            const std::uint32_t id = table.next_local_id() + (random() % 50 == 0 ? 2 * (random() % 1000) : 0);
             model[id] = table.add(id);
         } else {
-            auto victim = model.lower_bound(random() % (table.next_own()));
+            auto victim = model.lower_bound(random() % (table.next_local_id()));
             victim = victim == model.end() ? model.begin() : victim;
             table.erase(victim->second);
             CHECK(table.find(victim->first) == kNone && table.absent_state(victim->first) == StreamState::closed);
             model.erase(victim);
         }
-        CHECK(table.size() == model.size() && table.find(0) == kNone && table.find(table.next_own()) == kNone);
+        CHECK(table.size() == model.size() && table.find(0) == kNone && table.find(table.next_local_id()) == kNone);
         if (step % 100 == 0) {
             for (const auto& [id, slot] : model) {
                 CHECK(table.find(id) == slot && table.at(slot).id == id);
             }
         }
     }
-    CHECK(table.absent_state(table.next_own()) == StreamState::idle && table.absent_state(2) == StreamState::idle);
+    CHECK(table.absent_state(table.next_local_id()) == StreamState::idle && table.absent_state(2) == StreamState::idle);
     static_cast<void>(table.add(kMaxStreamId));
-    CHECK(table.next_own() > kMaxStreamId);
+    CHECK(table.next_local_id() > kMaxStreamId);
 }
 
 /// Small tables, so that the last entry fits or does not fit in every possible way.

@@ -11,12 +11,12 @@
 
 namespace own_replies {
 
-using ycsbpy::redis::OwnReplies;
+using ycsbpy::redis::ScenarioReplyParser;
 using Kind = ycsbpy::redis::Reply::Kind;
 
 /// Each value as its depth, its sign and its content, with a full stop after each reply; then the exception, if any.
 inline std::string parsed(std::string_view bytes, std::size_t step) {
-    OwnReplies parser;
+    ScenarioReplyParser parser;
     parser.max_bytes = 4000;
     std::string seen;
     std::size_t open_arrays = 0;

@@ -159,7 +159,7 @@ inline Protocol postgres_protocol() {
         return bytes;
     };
     return {
-        [] { return std::make_unique<postgres::OwnStatements>("s_", 1); },
+        [] { return std::make_unique<postgres::ScenarioStatementCodec>("s_", 1); },
         framed,
         {
             {1, 1, {{"1", "2", columns, row, "Nnotice", selected, "ZI"}}, values},
@@ -208,7 +208,7 @@ inline Protocol mysql_protocol() {
     const auto texts = mysql_result({kLong, kDouble, kJson, kBlob}, "\2-7\3" + std::string("1e3") + "\2{}\xfb");
     const std::string ok = std::string("\0\3\0", 3) + little(3, 4);
     return {
-        [] { return std::make_unique<mysql::OwnStatements>(1); },
+        [] { return std::make_unique<mysql::ScenarioStatementCodec>(1); },
         my::reply,
         {
             {1, 1, {mysql_prepared(2, 1), numbers}, "0 changed, -1, 2, 3, 4, 0.5, 2.000000"},

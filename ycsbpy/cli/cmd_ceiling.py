@@ -95,7 +95,7 @@ def _against(
 ) -> Ceiling:
     """Measure the workload's peak throughput against a stub server that stores nothing."""
     given: dict[str, object] = {name: value for name, _, value in (item.partition("=") for item in properties)}
-    own = {
+    overrides = {
         "tikv.pd": cluster.endpoint,
         "tikv.driver": "native",
         "native.threads": threads,
@@ -104,7 +104,7 @@ def _against(
         "operationcount": 0,
         "maxexecutiontime": seconds,
     }
-    summary = api.run(files, properties={**given, **own})
+    summary = api.run(files, properties={**given, **overrides})
     total = summary.series["TOTAL"].service
     return Ceiling(
         "against a server that keeps nothing",

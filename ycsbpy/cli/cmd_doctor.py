@@ -57,11 +57,11 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
 
 
 def _all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | None) -> list[Check]:
-    own, config = checkup.settings(user_file())
+    user_file_check, config = checkup.settings(user_file())
     names = _variables(ctx)
     return [
         *checkup.installed(),
-        own,
+        user_file_check,
         *([] if names is None else checkup.environment(names)),
         *checkup.drivers(config),
         checkup.open_files(),

@@ -43,15 +43,15 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
     """
     if name and search:
         raise UsageError("properties: use either a name or --search, not both")
-    own = _of_driver(name.partition(".")[0]) if name and find_property(name) is None else {}
-    if name and (not own or "." in name):
-        entry = find_property(name) or own.get(name)
+    driver_entries = _of_driver(name.partition(".")[0]) if name and find_property(name) is None else {}
+    if name and (not driver_entries or "." in name):
+        entry = find_property(name) or driver_entries.get(name)
         if entry is None:
-            known = [*own, *(entry.name for entry in PROPERTIES)]
+            known = [*driver_entries, *(entry.name for entry in PROPERTIES)]
             raise UsageError(f'unknown property "{name}"{did_you_mean(name, known)}')
         click.echo(json.dumps(_shape(entry), indent=2) if as_json else "\n".join(_whole(entry)))
         return
-    entries = [entry for entry in own.values() or PROPERTIES if search is None or _has(entry, search)]
+    entries = [entry for entry in driver_entries.values() or PROPERTIES if search is None or _has(entry, search)]
     if not entries:
         raise UsageError(f'no property has "{search}" in its name or meaning')
     if as_json:

@@ -11,7 +11,7 @@ __all__ = ["SHORT", "group_flags"]
 SHORT = "ycsbpy.short_help"
 """The key in click's ``Context.meta`` that records whether the user passed ``-h``."""
 
-_OWN = "Options"
+_DEFAULT_GROUP_TITLE = "Options"
 _GROUPS = {
     "Workload and table": "--property-file --prop --pd --table --dry-run --seed --ignore-manifest --lenient --force",
     "Clients, target rate and duration": "--threads --target --duration --warmup --stages --arrivals --catchup "
@@ -50,7 +50,7 @@ def _format_options(command: click.Command, ctx: click.Context, formatter: click
     shown = options
     if is_short and len(options) > _FEW:
         shown = [one for one in options if _name(one) not in _RARE.split()]
-    groups = _in_groups(shown) if len(options) > _FEW else {_OWN: shown}
+    groups = _in_groups(shown) if len(options) > _FEW else {_DEFAULT_GROUP_TITLE: shown}
     for title, members in groups.items():
         if members:
             with formatter.section(title):
@@ -67,7 +67,7 @@ def _in_groups(options: list[click.Option]) -> dict[str, list[click.Option]]:
     left = {_name(one): one for one in options}
     groups = {title: [left.pop(name) for name in names.split() if name in left] for title, names in _GROUPS.items()}
     first = next(iter(groups))
-    return {first: groups.pop(first), _OWN: list(left.values()), **groups}
+    return {first: groups.pop(first), _DEFAULT_GROUP_TITLE: list(left.values()), **groups}
 
 
 def _row(option: click.Option, ctx: click.Context, *, is_short: bool) -> tuple[str, str]:

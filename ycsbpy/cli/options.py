@@ -533,7 +533,7 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     from ycsbpy.observe.pd_http import PdHttp
 
     if tls is None:
-        tls = _own_tls()
+        tls = _default_tls_files()
     located = asyncio.run(locate(given_endpoints(pd), tls=tls))
     if located.kind is Kind.EMBEDDED:
         raise ClusterError(f"{located.why}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
@@ -543,7 +543,7 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     return PdHttp(located.endpoints, tls=tls)
 
 
-def _own_tls() -> TlsFiles | None:
+def _default_tls_files() -> TlsFiles | None:
     """Return the TLS files set in the user's default properties file, if any."""
     from ycsbpy.config import TikvSettings, load_config, written_value
 

@@ -87,9 +87,9 @@ _MIN_SIMILARITY = 0.82
 
 def command_hint(word: str, commands: Collection[str]) -> str:
     """Return a suggestion to append to the error message for an unknown command."""
-    for ours, others in _COMMANDS.items():
+    for equivalent, others in _COMMANDS.items():
         if word.lower() in others.split():
-            return f"; write ycsbpy {ours}"
+            return f"; write ycsbpy {equivalent}"
     if _is_workload(word) or _is_database(word):
         return "; write load or run before it"
     return _spelling_hint(word.lower(), commands)
@@ -127,7 +127,7 @@ def _flag_hint(flag: str, command: click.Command, arguments: Collection[str]) ->
         return f"; write {usage}"
     if flag.startswith("--"):
         return _spelling_hint(flag, [known for known in usages if known.startswith("--")])
-    by_tool = {tool: _usage_in(command, ours) for tool, ours in _AMBIGUOUS.get(flag, {}).items()}
+    by_tool = {tool: _usage_in(command, equivalent) for tool, equivalent in _AMBIGUOUS.get(flag, {}).items()}
     return "".join(f"; for {tool}'s {flag}, write {usage}" for tool, usage in by_tool.items() if usage)
 
 
@@ -139,9 +139,9 @@ def _our_spelling(flag: str, arguments: Collection[str]) -> str:
     workloads = {PurePath(word.removeprefix("-P").removeprefix("--property-file=")).stem for word in arguments}
     of_scenario = [flags for scenario, flags in _FLAGS_BY_SCENARIO.items() if scenario in workloads]
     for flags in (*of_scenario, _FLAGS):
-        for ours, others in flags.items():
+        for equivalent, others in flags.items():
             if flag.replace("_", "-") in others.split():
-                return ours
+                return equivalent
     if _OF_CONNECTION.fullmatch(flag):
         return _URL
     if _OF_OLTP.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
@@ -153,14 +153,14 @@ def _our_spelling(flag: str, arguments: Collection[str]) -> str:
     return entry.flag or f"-p {entry.name}=…"
 
 
-def _usage_in(command: click.Command, ours: str) -> str:
+def _usage_in(command: click.Command, equivalent: str) -> str:
     """Return the usage text of a flag or property for a command, or an empty string if the command lacks the flag."""
     if command.name == "capacity":
-        ours = _IN_CAPACITY.get(ours.partition("=")[0], ours)
+        equivalent = _IN_CAPACITY.get(equivalent.partition("=")[0], equivalent)
     usages = _usages(command)
-    if ours.partition(" ")[0] not in usages:
+    if equivalent.partition(" ")[0] not in usages:
         return ""
-    return usages.get(ours, ours)
+    return usages.get(equivalent, equivalent)
 
 
 def _connection_hint(usages: Collection[str]) -> str:

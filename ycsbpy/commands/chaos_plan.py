@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.commands.chaos import REPLICATED, disturbed, planned_faults, together, with_proofs
-from ycsbpy.commands.chaos_scenario import require_checks, with_own_proofs
+from ycsbpy.commands.chaos_scenario import require_checks, with_scenario_checks
 from ycsbpy.commands.verify_economy import count_money
 from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
@@ -129,7 +129,7 @@ class Chaos:
                 _load(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
             disturb = partial(disturbed, playground, self._faults, [job.workload.table], codec, keys=keys)
-            checked = partial(with_own_proofs, config, partial(_check_replication, playground))
+            checked = partial(with_scenario_checks, config, partial(_check_replication, playground))
             yield DisturbedRun(job, partial(together, (), disturb), checked)
 
 

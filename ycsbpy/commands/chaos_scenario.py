@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
 
-__all__ = ["require_checks", "with_own_proofs"]
+__all__ = ["require_checks", "with_scenario_checks"]
 
 
 def require_checks(config: Config) -> None:
@@ -29,7 +29,7 @@ def require_checks(config: Config) -> None:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
 
 
-def with_own_proofs(config: Config, recovered: Callable[[], str], document: Document) -> Document:
+def with_scenario_checks(config: Config, recovered: Callable[[], str], document: Document) -> Document:
     """Wait for the cluster to recover, run the scenario's checks, and add their results to the report."""
     return with_proofs([recovered, partial(_checked, config, document)], document)
 

@@ -58,7 +58,7 @@ async def _check(database: Database, say: Say) -> None:
 async def _confirmation_prompt(database: Database, say: Say, *, all_keys: bool) -> str:
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     lifecycle = lifecycle_for(database.config)
-    if lifecycle.needs_proof and database.capabilities.own_tables is not None:
+    if lifecycle.needs_proof and database.capabilities.scenario_tables is not None:
         async with database.ready_to_drop(say) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)

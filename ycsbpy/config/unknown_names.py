@@ -128,16 +128,16 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
         return f"; {advice}"
     prefix, _, ending = name.partition(".")
     is_jdbc = prefix in _JDBC_PREFIXES
-    own_prefixes = Counter(entry.name.partition(".")[0] for entry in extra if entry.section is Section.DRIVER)
-    if own_prefixes and not any(known.startswith(f"{prefix}.") for known in table):  # such as postgres. for pg.
-        [(prefix, _)] = own_prefixes.most_common(1)
+    driver_prefixes = Counter(entry.name.partition(".")[0] for entry in extra if entry.section is Section.DRIVER)
+    if driver_prefixes and not any(known.startswith(f"{prefix}.") for known in table):  # such as postgres. for pg.
+        [(prefix, _)] = driver_prefixes.most_common(1)
     for entry in extra:
         if isinstance(entry, Misnomer) and entry.name == f"{prefix}.{ending}":
             return f"; {entry.meaning}"
     for meant in (f"{prefix}.{each}" for each in (ending, *_other_endings(ending))):
         if meant in table:
             return f'; did you mean "{meant}"?'
-    if ending in ("url", "uri", "dsn") and (is_jdbc or prefix in own_prefixes):
+    if ending in ("url", "uri", "dsn") and (is_jdbc or prefix in driver_prefixes):
         return '; write the URL, without "jdbc:", in place of the database\'s name'
     may_be_variable = f"{prefix}.session.*" in table and (ending or name.startswith(("tidb_", "innodb_")))
     if may_be_variable and not get_close_matches(name, table, cutoff=_TYPO_SIMILARITY):

@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["is_builtin_scenario", "load_of", "own_share_of_thread", "with_client_waits", "with_parts"]
+__all__ = ["is_builtin_scenario", "load_of", "scenario_thread_fraction", "with_client_waits", "with_parts"]
 
-_LONG_OWN_NS = 1_000_000
+_SLOW_SCENARIO_CODE_NS = 1_000_000
 
 
 def with_parts(whole: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
@@ -45,13 +45,13 @@ def is_builtin_scenario(summary: Summary) -> bool:
     return bool(files) and files <= {path.name for path in builtin_scenario_paths().values()}
 
 
-def own_share_of_thread(summary: Summary) -> float:
+def scenario_thread_fraction(summary: Summary) -> float:
     """Return the fraction of time that scenario code occupied a thread, or 0 if Python delayed no operations."""
     load = load_of(summary)
-    own_ns = sum(counts.own_ns for counts in summary.calls.values())
-    share = own_ns / (max(1, summary.elapsed_ns) * load.threads)
+    scenario_ns = sum(counts.own_ns for counts in summary.calls.values())
+    share = scenario_ns / (max(1, summary.elapsed_ns) * load.threads)
     is_long = any(
-        counts.own_ns >= _LONG_OWN_NS * summary.by_kind[name].done > 0
+        counts.own_ns >= _SLOW_SCENARIO_CODE_NS * summary.by_kind[name].done > 0
         for name, counts in summary.calls.items()
         if name in summary.by_kind
     )
@@ -64,7 +64,7 @@ def own_share_of_thread(summary: Summary) -> float:
 def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
     """Reassign the estimated client-side waits from the unexplained component, named by ``rest``, to their own."""
     load = load_of(summary)
-    busy = min(1.0, load.cpu + load.waiting + own_share_of_thread(summary))
+    busy = min(1.0, load.cpu + load.waiting + scenario_thread_fraction(summary))
     rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)
     if not busy or not rest_ns:
         return tuple(breakdowns)
@@ -73,9 +73,9 @@ def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: s
         waited_ns = busy * calls_ns
     else:  # a single-server queue with at most one response per client (Schweitzer's formula)
         clients = max(1.0, summary.clients / load.threads)
-        own_ns = sum(each.of("scenario") * each.count for each in breakdowns)
+        scenario_ns = sum(each.of("scenario") * each.count for each in breakdowns)
         busy_ns = busy * summary.elapsed_ns * load.threads
-        waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(own_ns, busy_ns)
+        waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(scenario_ns, busy_ns)
         waited_ns = max(waited_ns, load.waiting * calls_ns)  # all responses arrive during a wait for a core
     # An operation can wait only while the thread is busy. At low rates, the busy time coincides with the operations.
     max_fraction = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["conflicts", "lost_attempts_only", "may_follow_from_calls"]
 
-_LONG_OWN_NS = 1_000_000
+_SLOW_SCENARIO_CODE_NS = 1_000_000
 """The time between a transaction's calls above which the scenario must be computing or sleeping."""
 _FEW_ROWS = 100
 """The number of rows per operation above which the advice is to lock fewer rows."""
@@ -30,7 +30,7 @@ _LOCKED = {
     Activity.GLOBAL_LOCK: "the global lock of the server",
     Activity.ADVISORY_LOCK: "an advisory lock",
 }
-_IF_OURS = {
+_SELF_CONTENTION_ADVICE = {
     Activity.ROW_LOCK: "Spread the writes over more rows, or use fewer clients",
     Activity.TABLE_LOCK: "Lock single rows instead of the table",
     Activity.GLOBAL_LOCK: "Leave that statement out of the run",
@@ -57,7 +57,7 @@ def conflicts(server: ServerMetrics, operation: Breakdown) -> Blame | None:
         return None
     if (deadlocks := round(server.counters.of("deadlocks"))) and title in ("Locks", "Contention"):
         facts.append(f"the server also ended {counted(deadlocks, 'deadlock')}")
-    if holding := _own_time_with_locks(server, operation):
+    if holding := _describe_idle_in_transaction(server, operation):
         facts.append(holding)
         advice = advice if title == "Deadlocks" else "Move that out of the transaction, or before its first lock"
     return Blame(Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS))
@@ -107,7 +107,7 @@ def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
         return "Serialization failures", [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")
-    repeated = counters.of("conflicts") * server.own_share
+    repeated = counters.of("conflicts") * server.benchmark_fraction
     if server.writes and repeated >= max(MIN_EVENTS, NOTABLE * server.writes * server.records / run.operations):
         facts.append(f"{counted(server.writes, 'write')} met {repeated:,.0f} write conflicts")
     return "Contention" if facts else "", facts, ""
@@ -141,7 +141,7 @@ def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, 
         session = server.waits.foreign_session
         return f"{evidence}, held by another program" + f" ({session})" * bool(session), "End its transaction"
     if call := _locking_call(server, kind):
-        return f"{evidence}, which {call.name} of {call.operation} takes", _IF_OURS[kind]
+        return f"{evidence}, which {call.name} of {call.operation} takes", _SELF_CONTENTION_ADVICE[kind]
     if not holder:
         evidence += ", which no statement of this run takes" * _is_held_by_others(server, operation)
         return evidence, _IF_UNKNOWN[kind]
@@ -155,17 +155,17 @@ def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, 
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
         return evidence, suspects("an engine such as MyISAM", "a procedure that locks it", test="See the schema")
-    return evidence, _IF_OURS[kind]
+    return evidence, _SELF_CONTENTION_ADVICE[kind]
 
 
-def _own_time_with_locks(server: ServerMetrics, operation: Breakdown) -> str:
+def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
     summary = server.run.summary
     if not summary.calls or _is_held_by_others(server, operation) or server.holder in PART_OF:
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
     holder = next((each for each in server.run.breakdowns if each.operation == name), operation)
-    own_ns = counts.own_in_transactions_ns / holder.count
-    if own_ns < max(_LONG_OWN_NS, (holder.service_ns - holder.of("lock_waits", "locks")) / 3):
+    scenario_ns = counts.own_in_transactions_ns / holder.count
+    if scenario_ns < max(_SLOW_SCENARIO_CODE_NS, (holder.service_ns - holder.of("lock_waits", "locks")) / 3):
         return ""
-    return f"{name} keeps its transaction open for {duration(own_ns)} of its own code or sleep"
+    return f"{name} keeps its transaction open for {duration(scenario_ns)} of its own code or sleep"

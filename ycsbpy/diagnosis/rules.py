@@ -23,7 +23,7 @@ from ycsbpy.diagnosis.causes import (
     share_text,
     slow_disk,
 )
-from ycsbpy.diagnosis.client_waits import is_builtin_scenario, load_of, own_share_of_thread
+from ycsbpy.diagnosis.client_waits import is_builtin_scenario, load_of, scenario_thread_fraction
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import POOLS, READS, SLOW_SYNC_S
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_CLIENT, SLOW_NETWORK, Finding
@@ -137,13 +137,13 @@ def few_clients(run: PhaseMetrics, *, knows_writes: bool = False) -> Finding | N
 def client_cpu(run: PhaseMetrics) -> Finding | None:
     """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
     summary = run.summary
-    load, own_share = load_of(summary), own_share_of_thread(summary)
+    load, scenario_fraction = load_of(summary), scenario_thread_fraction(summary)
     is_starved = load.waiting >= _STARVED and run.time_in("core").ns >= NOTABLE * run.service_ns
     if not (client_is_limit(summary) or (is_starved and not run.stores)):
         return None
     title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    if own_share >= max(NOTABLE, load.cpu + load.waiting) / 2 and not is_builtin_scenario(summary):
+    if scenario_fraction >= max(NOTABLE, load.cpu + load.waiting) / 2 and not is_builtin_scenario(summary):
         title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
         advice = "Await instead of blocking, compute less, or use more processes"
         advice += "" if summary.load_generators else " (--workers)"
@@ -262,7 +262,9 @@ def full_host(run: PhaseMetrics) -> Finding | None:
     if queued := run.time_in(*_QUEUES).ns:
         evidence += f"; an operation waits {duration(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].stores) > 1 else "Add cores or stores"
-    return Finding("full_host", "Stores' CPU", evidence, advice, ns * _own_part(run, stores), tuple(stores))
+    return Finding(
+        "full_host", "Stores' CPU", evidence, advice, ns * _inherent_load_fraction(run, stores), tuple(stores)
+    )
 
 
 def other_programs(run: PhaseMetrics) -> Finding | None:
@@ -293,7 +295,7 @@ def full_pool(run: PhaseMetrics) -> Finding | None:
         advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
         if used < FULL * size:
             advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
-        ns = time.ns * share * _own_part(run, stores)
+        ns = time.ns * share * _inherent_load_fraction(run, stores)
         found.append(Finding("full_pool", f"Full {pool.title}", evidence, advice, ns, tuple(stores)))
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
@@ -394,7 +396,7 @@ def _needs_cpu(run: PhaseMetrics) -> float:
     return max(0.0, run.service_ns - other_ns - _waits_for_syncs(run).ns)
 
 
-def _own_part(run: PhaseMetrics, stores: Sequence[int]) -> float:
+def _inherent_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of these stores' load that is caused neither by other clients nor by skew."""
     (received, others), (busiest, excess) = run.request_rates, overloaded(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)

@@ -71,7 +71,7 @@ class ServerMetrics:
         return sum(each.count for each in self.run.breakdowns if _is_write(each))
 
     @cached_property
-    def own_share(self) -> float:
+    def benchmark_fraction(self) -> float:
         """The fraction of the server's work that this phase or shard caused, or 0 if unknown."""
         requests = self.counters.of("requests")
         if self.run.is_whole:

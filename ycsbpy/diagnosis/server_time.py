@@ -50,7 +50,7 @@ def server_time(server: ServerMetrics) -> Spent:
     _add_commands(spent, server)
     for counter, activity in _TIMERS.items():
         if seconds := server.counters.of(counter):
-            _add_timer(spent, server, activity, seconds * NS_PER_SECOND * server.own_share)
+            _add_timer(spent, server, activity, seconds * NS_PER_SECOND * server.benchmark_fraction)
     if not any(times[Activity.SYNC] or times[Activity.LOG] for times in spent.values()):
         _add_syncs(spent, server)
     for call, times in spent.items():
@@ -71,8 +71,8 @@ def _add_statements(spent: Spent, server: ServerMetrics) -> None:
         times_s = {activity: counters.of(f"{activity}_s:{words}") for activity in PART_OF}
         calls = calls_with_words(server.run.calls, words)
         left = {call: max(0.0, call.ns - sum(spent[call].values())) for call in calls}
-        own_share = min(1.0, sum(_max_executions(server, call, words) for call in calls) / executions[words])
-        all_ns = min(sum(times_s.values()) * NS_PER_SECOND * own_share, sum(left.values()))
+        benchmark_fraction = min(1.0, sum(_max_executions(server, call, words) for call in calls) / executions[words])
+        all_ns = min(sum(times_s.values()) * NS_PER_SECOND * benchmark_fraction, sum(left.values()))
         for call, call_ns in _shared(all_ns, left).items():
             for activity, ns in _shared(call_ns, times_s).items():
                 spent[call][activity] += ns
@@ -166,7 +166,9 @@ def _add_commands(spent: Spent, server: ServerMetrics) -> None:
         if call := call_of_command(run.calls, name):
             spent[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
         elif is_of_driver(server, name):
-            for call, ns in _shared(seconds * NS_PER_SECOND * server.own_share, {one: one.ns for one in spent}).items():
+            for call, ns in _shared(
+                seconds * NS_PER_SECOND * server.benchmark_fraction, {one: one.ns for one in spent}
+            ).items():
                 spent[call][Activity.RUNNING] += ns
         present = min(run.summary.clients, run.in_flight + rate * seconds / count / 2)
         all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))

@@ -226,7 +226,7 @@ def _hot_store(server: ServerMetrics) -> Finding | None:
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
     time = run.time_in(*BEHIND)
     only_inserts = counters.of("inserts") >= max(
-        MIN_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.own_share
+        MIN_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.benchmark_fraction
     )
     if not (only_inserts and len(writes) > 1 and share >= _HOTSPOT_FRACTION and run.in_flight >= 2):
         store, _ = rules.overloaded(run)

@@ -90,7 +90,7 @@ def untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Blame | None:
     counters = server.counters
     if "miss_s" in counters.growth or not _missed(server):
         return None
-    if counters.of("untimed_misses") * server.own_share < max(_COLD_PAGES, NOTABLE * server.records):
+    if counters.of("untimed_misses") * server.benchmark_fraction < max(_COLD_PAGES, NOTABLE * server.records):
         return None
     return Blame(misses_in_cache("Cache misses", "pages", _missed(server), None, counters.cache_setting))
 

@@ -149,14 +149,16 @@ def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
     worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
     if worked_ns < rows / count * _MIN_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
         return False
-    if "innodb_buffer_pool_size" in server.setup.settings and not _is_own_scan(server, call, rows / count, fastest_ns):
+    if "innodb_buffer_pool_size" in server.setup.settings and not _is_scan_by_call(
+        server, call, rows / count, fastest_ns
+    ):
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _QUERY.match(call.text)
     return reads.scans is None or reads.scans >= _MOSTLY * count or is_uncounted
 
 
-def _is_own_scan(server: ServerMetrics, call: Call, rows: float, fastest_ns: float) -> bool:
+def _is_scan_by_call(server: ServerMetrics, call: Call, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
 
     CPU waits look like work in the samples. So even the fastest call must have had time to read ``rows``, unless the

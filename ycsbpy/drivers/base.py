@@ -41,7 +41,7 @@ from ycsbpy.deprecated import keep_old_names
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.plugin_members import OwnDefault
+from ycsbpy.plugin_members import OverridableProperty
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -284,5 +284,5 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
 
 
 for _name in ("modifies_in_two_calls", "unwrapped"):
-    setattr(DriverBase, _name, OwnDefault(getattr(DriverBase, _name)))
+    setattr(DriverBase, _name, OverridableProperty(getattr(DriverBase, _name)))
 keep_old_names(__name__)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, OwnWrites, Transaction, refusal
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, Transaction, WriteOverlay, refusal
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 
@@ -48,7 +48,7 @@ class BufferedTransaction(Transaction):
         self._writes: dict[bytes, bytes | None] = {}
         """The buffered writes. A value of ``None`` deletes the key."""
         self._locked: set[bytes] = set()
-        self._known = OwnWrites()
+        self._known = WriteOverlay()
         """The values that override the snapshot: buffered writes, and the newest values of locked keys."""
         self._has_ended = False
 

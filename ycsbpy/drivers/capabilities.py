@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.native_path import EngineAdapter
-    from ycsbpy.drivers.own_tables import OwnTables
+    from ycsbpy.drivers.own_tables import ScenarioTableManager
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result
@@ -75,7 +75,7 @@ class Intent:
     """The maximum key length in bytes; 0 if unknown."""
     is_scenario: bool = False
     """Whether the workload is a scenario, which makes its own calls instead of storing YCSB records."""
-    own_tables: Sequence[str] = ()
+    scenario_tables: Sequence[str] = ()
     """The tables that a scenario declares with ``tables=``."""
     transactions: Sequence[bool | str] = ()
     """The values of ``transaction=`` with which the functions of a scenario are declared."""
@@ -157,7 +157,7 @@ class Capabilities:
     """Raises ``UsageError`` if the server cannot run the job. The driver is open, but the hook must not write."""
     check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
-    own_tables: Callable[[Any], OwnTables] | None = None
+    scenario_tables: Callable[[Any], ScenarioTableManager] | None = None
     """Returns the manager of a scenario's ``tables=``, if the database supports them."""
     finish_cancelling: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the abandoned calls. Returns a warning if some may still be running."""

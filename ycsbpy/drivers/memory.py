@@ -138,20 +138,20 @@ class MemoryDriver(Driver):
     def __init__(self, tables: MemoryTables | None = None) -> None:
         """Create the driver. If ``tables`` is given, the records survive ``close``; otherwise ``close`` removes
         them."""
-        self._own = tables is None
+        self._owns_tables = tables is None
         self.tables = MemoryTables() if tables is None else tables
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
         driver = cls(MemoryTables(field_names(config)))
-        driver._own = True
+        driver._owns_tables = True
         return driver
 
     async def open(self) -> None:
         pass
 
     async def close(self) -> None:
-        if self._own:
+        if self._owns_tables:
             self.tables.clear()
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> MemoryAccess:

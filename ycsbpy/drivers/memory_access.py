@@ -11,7 +11,7 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import AccessError, AutoCommit, OwnWrites, Transaction, refusal
+from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, WriteOverlay, refusal
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import Growth
@@ -99,10 +99,10 @@ class _Transaction(Transaction):
     def __init__(self, pairs: MemoryPairs, *, pessimistic: bool) -> None:
         self._pairs = pairs
         self._pessimistic = pessimistic
-        self._own: dict[bytes, bytes | None] = {}
+        self._writes: dict[bytes, bytes | None] = {}
         self._locked: set[bytes] = set()
         self._changed: set[bytes] = set()
-        self._known = OwnWrites()
+        self._known = WriteOverlay()
         """The transaction's writes, and the snapshot values of keys that other writers have changed since it began."""
         pairs.open.add(self)
 
@@ -147,14 +147,14 @@ class _Transaction(Transaction):
 
     def _write(self, values: Mapping[bytes, bytes | None]) -> None:
         count_growth(sum(map(len, values)), [value or b"" for value in values.values()])
-        self._own.update(values)
+        self._writes.update(values)
         self._known.update(values)
 
     async def commit(self) -> None:
         await self.rollback()
-        if not self._changed.isdisjoint((*self._own, *self._locked)):
+        if not self._changed.isdisjoint((*self._writes, *self._locked)):
             raise AccessError(Outcome.FAILED, "write_conflict")
-        for key, value in self._own.items():
+        for key, value in self._writes.items():
             self._pairs.write(key, value)
 
     async def rollback(self) -> None:

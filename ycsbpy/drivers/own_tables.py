@@ -28,9 +28,9 @@ __all__ = [
     "Guard",
     "Holdings",
     "LoadLog",
-    "OwnTables",
     "Purpose",
     "Rights",
+    "ScenarioTableManager",
     "ScriptRefusedError",
 ]
 
@@ -191,7 +191,7 @@ class LoadLog:
         return [run for run in (*runs, range(first, records.stop)) if run]
 
 
-class OwnTables(ABC):
+class ScenarioTableManager(ABC):
     """Finds, marks and drops the tables of a scenario in one database."""
 
     noun: ClassVar[str] = "table"

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     Pairs = list[tuple[bytes, bytes]]
 
-__all__ = ["OwnWrites"]
+__all__ = ["WriteOverlay"]
 
 _MAX_EXTRA_SCAN_PAIRS = 64
 """The maximum number of extra pairs that a scan's first request fetches to make up for keys deleted in the
@@ -77,7 +77,7 @@ class _KeyOrder(NamedTuple):
     deleted: SortedKeys
 
 
-class OwnWrites:
+class WriteOverlay:
     """The values that override a transaction's snapshot. Scan time is independent of the number of values.
 
     The keys are sorted at the first scan, so a transaction without scans does not pay for sorting.

@@ -42,8 +42,8 @@ __all__ = [
     "driver_class",
     "driver_names",
     "driver_properties",
+    "driver_specific_properties",
     "login_files",
-    "own_properties",
 ]
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
@@ -128,7 +128,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     the value that the user set, if any. Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        return [*own_properties(driver_class(database)), *_misnomers(database)]
+        return [*driver_specific_properties(driver_class(database)), *_misnomers(database)]
     others = sorted(_entry_points())
     if not others:
         return []
@@ -137,7 +137,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     return extra + list(driver_class(tikv_driver).properties) if tikv_driver in others else extra
 
 
-def own_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
+def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
     """Return the properties that have an effect only with this driver."""
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties

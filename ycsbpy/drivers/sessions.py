@@ -164,7 +164,7 @@ class Sessions(ABC):
     seconds: float
     """The timeout of one call, and of a transaction including its retries."""
     statements: StatementTally
-    has_own_tables = False
+    has_scenario_tables = False
     """Whether the scenario declares ``tables=``. Its metadata then describes those tables, so it cannot also have a
     key-value table."""
     only_counts_rows = False

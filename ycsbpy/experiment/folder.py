@@ -88,9 +88,12 @@ def _refusal(file: Path, difference: str, advice: str) -> UsageError:
 def _check_files(path: Path, plan: Plan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in inputs_of(case.config)))
     names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
-    own = [*named(SWEEP_STATE, path / STATE_FILE), *named("a result of the sweep", *(path / name for name in names))]
+    outputs = [
+        *named(SWEEP_STATE, path / STATE_FILE),
+        *named("a result of the sweep", *(path / name for name in names)),
+    ]
     for measurements in dict.fromkeys(tuple(measurement_files(case.job)) for case in plan.cases):
-        check_distinct(inputs, [*own, *measurements])
+        check_distinct(inputs, [*outputs, *measurements])
 
 
 @contextmanager

@@ -199,7 +199,7 @@ class Case:
         """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
         if self.table_names or not lifecycle_for(self.config).has_schema:
             return False
-        return database_of(self.database, self.config).capabilities.own_tables is not None
+        return database_of(self.database, self.config).capabilities.scenario_tables is not None
 
     def may_share_names(self, other: Case) -> bool:
         """Whether two variants' table names may collide, so that one database cannot hold both loads."""

@@ -27,10 +27,10 @@ def released_checksums(plan: Plan, case: Case) -> list[str]:
 
 def default_folder(plan: Plan) -> Path:
     """Return the folder for a sweep without ``--out``, reusing one that an earlier release created."""
-    own = Path(plan.folder_name)
+    current = Path(plan.folder_name)
     of_releases = zip(*(released_checksums(plan, case) for case in plan.cases), strict=True)
     released = (Path(f"sweep-{checksum(*checksums)}") for checksums in of_releases)
-    return own if own.exists() else next((folder for folder in released if folder.is_dir()), own)
+    return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
 
 
 def _as_in_0_6(plan: Plan, case: Case) -> str:

@@ -59,9 +59,9 @@ class Tables:
             return
         for key in sorted(self._state.tables.keys() - self.users.keys()):
             for case in self.users.values():
-                own = self._at(config_of(case), self._state.tables[key])
-                if case.has_tables and await asyncio.to_thread(fetch_manifest, case.database, own) is not None:
-                    await self._drop(case, own)
+                config = self._at(config_of(case), self._state.tables[key])
+                if case.has_tables and await asyncio.to_thread(fetch_manifest, case.database, config) is not None:
+                    await self._drop(case, config)
             del self._state.tables[key]
 
     async def prepared(self, case: Case, config: Config) -> Config:
@@ -129,14 +129,14 @@ class Tables:
             await self._drop(case, self._at(config, self._save_table_state(key, "changed")))
             self.forget(case)
 
-    async def _drop(self, case: Case, own: Config) -> None:
-        if self._keeps_its_table(own):  # an earlier release recorded a table that it never created
+    async def _drop(self, case: Case, config: Config) -> None:
+        if self._keeps_its_table(config):  # an earlier release recorded a table that it never created
             return
-        table = make_workload(own, 0).table  # a class may add a suffix to the name
-        own = with_default_table(writable(own), table, _SWEEP)
+        table = make_workload(config, 0).table  # a class may add a suffix to the name
+        config = with_default_table(writable(config), table, _SWEEP)
         self._say(f"dropping the {_tables_text(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
-        dropped = await asyncio.to_thread(drop, case.database, own, all_keys=has_any_keys, say=self._say)
+        dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, say=self._say)
         lines = str(dropped).splitlines()
         for remark in lines if case.table_names or case.has_unnamed_tables else lines[1:]:
             self._say(remark)

@@ -85,7 +85,7 @@ def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
         return not any(has_table(case, config, state.table_name(table)) for table in state.tables.values())
 
     async def have_no_owner(driver: DriverBase, table: Table) -> bool:
-        if (own_tables := capabilities_of(driver).own_tables) is None:
+        if (own_tables := capabilities_of(driver).scenario_tables) is None:
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table

@@ -20,7 +20,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.member import Link
 from ycsbpy.fleet.worker_process import NUMBER
 from ycsbpy.processes.open_files import raise_file_limit
-from ycsbpy.scenario.own_modules import OwnModules
+from ycsbpy.scenario.own_modules import ScenarioModules
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
@@ -46,16 +46,16 @@ async def local_workers(count: int) -> AsyncIterator[Sequence[Link]]:
         try:
             with ExitStack() as theirs:
                 pairs = [
-                    (stack.enter_context(ours), theirs.enter_context(other))
-                    for ours, other in (socket.socketpair() for _ in range(count))
+                    (stack.enter_context(parent_end), theirs.enter_context(other))
+                    for parent_end, other in (socket.socketpair() for _ in range(count))
                 ]
                 first = _start([other.fileno() for _, other in pairs])
         except OSError as error:
             raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
         stack.push_async_callback(_end, first, links)
-        for number, (ours, _) in enumerate(pairs):
+        for number, (parent_end, _) in enumerate(pairs):
             links.append(link := _SocketLink(f"worker {number}"))
-            await asyncio.get_running_loop().create_unix_connection(lambda link=link: link, sock=ours)  # type: ignore[misc]
+            await asyncio.get_running_loop().create_unix_connection(lambda link=link: link, sock=parent_end)  # type: ignore[misc]
         yield links
 
 
@@ -65,9 +65,9 @@ def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     The worker stays in the parent's process group, so that Ctrl-Z also pauses the load. It starts with SIGINT blocked,
     because only the parent handles Ctrl-C.
     """
-    ours = [name for name in list(sys.modules) if name.startswith(_FOR_DATABASES)]
-    with OwnModules.set_aside():
-        start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*ours, *_FOR_PHASES]]
+    imported = [name for name in list(sys.modules) if name.startswith(_FOR_DATABASES)]
+    with ScenarioModules.set_aside():
+        start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*imported, *_FOR_PHASES]]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
         process = subprocess.Popen([sys.executable, "-P", "-c", _PROGRAM], stdin=subprocess.PIPE, pass_fds=sockets)

@@ -149,7 +149,7 @@ class WorkerState:
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
             details += f"; it may have sent {counted(unknown, 'more operation')}, whose outcome is unknown"
-        if not metrics.are_complete and plan.operations is None and plan.own_target is None:
+        if not metrics.are_complete and plan.operations is None and plan.shard_target is None:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
@@ -173,7 +173,7 @@ def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int
     With a target rate, the bound is all operations that were due. Otherwise it assumes that every client continued at
     the lowest reported latency.
     """
-    if plan.own_target is not None:
+    if plan.shard_target is not None:
         due = _due(plan, lost_ns)
         return due if plan.operations is None else min(due, plan.operations)
     fastest_ns = min((part.service.min_ns for part in reported.series.values()), default=1)

@@ -43,7 +43,7 @@ __all__ = ["merge_documents", "merge_shards", "without_counts"]
 APART_NS = NS_PER_SECOND
 """Shards that began further apart than this did not run at the same time."""
 
-_OWN = {"shard", "startat", "label"}
+_PER_SHARD_PROPERTIES = {"shard", "startat", "label"}
 """Properties that may differ between shards, in addition to output and connection properties."""
 
 _COUNT = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
@@ -103,13 +103,13 @@ def _difference(document: Document, first: Document) -> str:
     pairs |= {"profile": (document.profile, first.profile), "seed": (str(document.seed), str(first.seed))}
     shards = [Shard.parse(one.config.get("shard", str(WHOLE))).count for one in (document, first)]
     pairs["number of shards"] = (str(shards[0]), str(shards[1]))
-    for name in sorted({*document.everything, *first.everything} - _OWN - {"seed"}):
+    for name in sorted({*document.everything, *first.everything} - _PER_SHARD_PROPERTIES - {"seed"}):
         entry = find_property(name)
         if entry is None or entry.section in (Section.RECORDS, Section.OPERATIONS, Section.RUN):
             pairs[name] = (document.everything.get(name, ""), first.everything.get(name, ""))
-    for name, (ours, theirs) in pairs.items():
-        if ours != theirs:
-            return f"{name} is {ours or 'unset'} instead of {theirs or 'unset'}"
+    for name, (actual, theirs) in pairs.items():
+        if actual != theirs:
+            return f"{name} is {actual or 'unset'} instead of {theirs or 'unset'}"
     return ""
 
 

@@ -64,15 +64,15 @@ def _without_shards(documents: Mapping[str, Document]) -> Document:
     for path, document in documents.items():
         if [phase.phase for phase in document.phases] != [first.command]:
             raise UsageError(f"{path}: has not measured a {first.command}, the command of {first_path}")
-        ours = document.phases[0]
+        summary = document.phases[0]
         for other, theirs in phases.items():
-            if ours.started_wall_ns == theirs.started_wall_ns:
+            if summary.started_wall_ns == theirs.started_wall_ns:
                 raise UsageError(f"{path}: is the same run as {other}")
-            if not -ours.elapsed_ns < ours.started_wall_ns - theirs.started_wall_ns < theirs.elapsed_ns:
+            if not -summary.elapsed_ns < summary.started_wall_ns - theirs.started_wall_ns < theirs.elapsed_ns:
                 raise UsageError(f"{path}: did not run at the same time as {other}")
-            if ours.batch != theirs.batch:
+            if summary.batch != theirs.batch:
                 raise UsageError(f"{path}: has another batch.size than {other}")
-        phases[path] = ours
+        phases[path] = summary
     merged = reduce(Summary.merged, phases.values())
     ended_ns = max(phase.started_wall_ns + phase.elapsed_ns for phase in phases.values())
     return replace(

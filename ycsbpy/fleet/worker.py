@@ -147,8 +147,8 @@ class Worker:
         workload, free = order.workload, 0
         if workload.appends_from:
             assert order.driver is not None
-            own_free = await first_free(order.driver, last, workload.appends_from)
-            free = max(filter(None, await self._start.meet(own_free)))
+            local_free = await first_free(order.driver, last, workload.appends_from)
+            free = max(filter(None, await self._start.meet(local_free)))
             if isinstance(last, CoreWorkload):
                 insert_results(last).give_up_before(free)
         fresh = workload if step.seed is None else keep_given_table(workload, workload.with_seed(step.seed))

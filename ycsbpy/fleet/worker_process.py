@@ -40,9 +40,9 @@ def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
             import_module(module)
     gc.freeze()  # a collection would copy the shared pages
     gc.enable()
-    own, children = _fork(sockets)
-    os.set_inheritable(own, False)
-    with socket.socket(fileno=own) as parent:
+    socket_fd, children = _fork(sockets)
+    os.set_inheritable(socket_fd, False)
+    with socket.socket(fileno=socket_fd) as parent:
         _serve(parent)
     for child in children:
         with suppress(ChildProcessError):

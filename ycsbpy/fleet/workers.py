@@ -204,14 +204,14 @@ def _pack_job(job: Job) -> bytes:
     config, main = _config_for_workers(job), vars(sys.modules["__main__"])
     named = (job.database, config.text("workload"), str(config.value("tikv.driver")))
     classes = {name: main[name] for text in named if text.startswith(_MAIN) and (name := text[len(_MAIN) :]) in main}
-    workload = job.workload if job.has_own_workload else None
+    workload = job.workload if job.has_workload_object else None
     is_search = job.search is not None
     try:
         return pack_with_code(
             JobSpec(job.command, job.database, config, workload, classes, job.existing_data, job.left_out, is_search)
         )
     except Exception as error:  # pickling a user's object can raise anything
-        advice = "name it as workload=MODULE:CLASS" if job.has_own_workload else "pass the scenario's file instead"
+        advice = "name it as workload=MODULE:CLASS" if job.has_workload_object else "pass the scenario's file instead"
         raise UsageError(f"workers: the workload cannot be sent to them ({error}); {advice}") from error
 
 
@@ -221,7 +221,7 @@ async def _load_first(job: Job, running: RunningJob) -> None:
         return
     running.say("loading the records first, unmeasured")
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
-    load = Job.of("load", job.database, config, workload=job.workload if job.has_own_workload else None)
+    load = Job.of("load", job.database, config, workload=job.workload if job.has_workload_object else None)
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
     if (error := verdict(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

@@ -79,7 +79,7 @@ async def run_job_async(
     """
     observers = Observers(observer or NullObserver(), job.journal)
     running = RunningJob(
-        job, observers, say, stop or StopSignal(), start or _own_start(job), is_worker=start is not None
+        job, observers, say, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )
     reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
@@ -141,7 +141,7 @@ def _outputs(running: RunningJob, database: Database) -> Iterator[Recording]:
         yield files
 
 
-def _own_start(job: Job) -> CommonStart | None:
+def _scheduled_start(job: Job) -> CommonStart | None:
     return None if job.settings.start_at_ns is None else CommonStart.at(job.settings.start_at_ns)
 
 

@@ -86,7 +86,7 @@ def _verify_command(job: Job, document: Document) -> str:
     Return an empty string if the data do not outlive the job, or if the workload is not defined in a file.
     """
     config = job.config
-    if job.driver is not None or job.has_own_workload or not any(file.endswith(".py") for file in config.files):
+    if job.driver is not None or job.has_workload_object or not any(file.endswith(".py") for file in config.files):
         return ""
     keeps_data = job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).keeps_data
     if not keeps_data or document.cluster.get("kind") == "embedded":

@@ -100,7 +100,7 @@ class Job:
     junit_file: str = ""
     journal: Journal = field(default_factory=Journal)
     baseline: Baseline | None = None
-    has_own_workload: bool = False
+    has_workload_object: bool = False
     """Whether the workload was passed as an object, so that the configuration may not describe it."""
     preload: int | None = None
     """The number of records that a run loads first, unmeasured. By default all, but only into a new database."""
@@ -137,7 +137,7 @@ class Job:
             config = _with_client_for_each_shard(config, settings.shard.count)
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
-        is_own = workload is not None
+        is_object = workload is not None
         workload = make_workload(config, seed) if workload is None else hide_name_collisions(workload)
         names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
         if not names:
@@ -161,7 +161,7 @@ class Job:
             outputs=outputs,
             warnings=tuple(warnings),
             slos=slos,
-            has_own_workload=is_own,
+            has_workload_object=is_object,
         )
 
     async def measure(self, order: PhaseOrder) -> Summary:
@@ -214,7 +214,7 @@ class Job:
     @property
     def follows_properties(self) -> bool:
         """Whether the configuration describes the workload's records. A workload object may have different settings."""
-        if self.has_own_workload and (own := settings_of(self.workload)):
+        if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _shape_of_records(own) == _shape_of_records(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")
@@ -248,7 +248,7 @@ class Job:
     ) -> Document:
         """Build the job's report from the summaries of its phases."""
         around = environment(self.config.secret_names())
-        if self.has_own_workload:  # then the properties do not say what was measured
+        if self.has_workload_object:  # then the properties do not say what was measured
             around["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
             around |= self.config.parameter_roles()

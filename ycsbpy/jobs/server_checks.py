@@ -17,7 +17,7 @@ from ycsbpy.jobs.job_checks import check_driver, intent_of
 from ycsbpy.jobs.opening import finish_cancelling, opened
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.runner.calls import own_calls_of
+from ycsbpy.runner.calls import get_custom_calls
 from ycsbpy.runner.phases import try_clients
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.description import Manifest
@@ -127,7 +127,7 @@ async def check_server(running: RunningJob, database: Database, ready: Ready, st
     job, driver, table = running.job, ready.driver, ready.table
     intent = intent_of(job, running.warn_once, is_new=ready.is_new)
     check_driver(job, driver, intent)
-    own_calls_of(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
+    get_custom_calls(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
     await stack.enter_async_context(database.guarded(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)

@@ -29,27 +29,27 @@ def summed(**options: Any) -> Any:
 
 def summed_by_key() -> Any:
     """Declare a mapping field that is merged by adding the values of equal keys."""
-    return adds_up(lambda ours, theirs: added((ours, theirs)), default_factory=dict)
+    return adds_up(lambda left, theirs: added((left, theirs)), default_factory=dict)
 
 
 def first_given(default: object) -> Any:
     """Declare a field that is merged by taking the first non-empty value."""
-    return adds_up(lambda ours, theirs: ours or theirs, default=default)
+    return adds_up(lambda left, theirs: left or theirs, default=default)
 
 
 def if_both(rule: Callable[[Any, Any], Any]) -> Any:
     """Declare an optional field that is merged by ``rule``, or becomes ``None`` if either value is ``None``."""
-    return adds_up(lambda ours, theirs: None if ours is None or theirs is None else rule(ours, theirs), default=None)
+    return adds_up(lambda left, theirs: None if left is None or theirs is None else rule(left, theirs), default=None)
 
 
-def add_fields(ours: _Record, theirs: _Record) -> _Record:
+def add_fields(left: _Record, theirs: _Record) -> _Record:
     """Merge two dataclass instances by their fields' rules. A field without a rule keeps the first instance's value."""
     sums = {
-        one.name: one.metadata["rule"](getattr(ours, one.name), getattr(theirs, one.name))
-        for one in fields(ours)  # type: ignore[arg-type]
+        one.name: one.metadata["rule"](getattr(left, one.name), getattr(theirs, one.name))
+        for one in fields(left)  # type: ignore[arg-type]
         if one.metadata
     }
-    return replace(ours, **sums)  # type: ignore[type-var]
+    return replace(left, **sums)  # type: ignore[type-var]
 
 
 def gained(now: Any, earlier: Any) -> Any:

@@ -68,11 +68,11 @@ def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCoun
 
     In a run, the list is empty if these operations are rare.
     """
-    own_errors: Counter[str] = Counter()
+    error_counts: Counter[str] = Counter()
     for error in errors:
         if error.is_mistake:
-            own_errors[error.kind] += error.count
-    names = [name for name, ended in by_kind.items() if not ended.ok and 2 * own_errors[name] > ended.done]
+            error_counts[error.kind] += error.count
+    names = [name for name, ended in by_kind.items() if not ended.ok and 2 * error_counts[name] > ended.done]
     failed, done = sum(by_kind[name].done for name in names), sum(ended.done for ended in by_kind.values())
     return names if is_load or failed >= RARE_SHARE * done else []
 

@@ -33,16 +33,16 @@ if TYPE_CHECKING:
 __all__ = ["PhaseCounts"]
 
 
-def _add_rates(ours: _Points, theirs: _Points) -> _Points:
-    return tuple((second, rate + more) for (second, rate), (_, more) in zip(ours, theirs, strict=False))
+def _add_rates(left: _Points, theirs: _Points) -> _Points:
+    return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, theirs, strict=False))
 
 
-def _add_times(ours: _Times, theirs: _Times) -> _Times:
-    return {kind: added((ours.get(kind, {}), theirs.get(kind, {}))) for kind in {**ours, **theirs}}
+def _add_times(left: _Times, theirs: _Times) -> _Times:
+    return {kind: added((left.get(kind, {}), theirs.get(kind, {}))) for kind in {**left, **theirs}}
 
 
-def _common_engine(ours: str, theirs: str) -> str:
-    return "mixed" if ours and theirs and ours != theirs else ours or theirs
+def _common_engine(left: str, theirs: str) -> str:
+    return "mixed" if left and theirs and left != theirs else left or theirs
 
 
 def _within(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
@@ -98,7 +98,7 @@ class PhaseCounts:
     client_load: ClientLoad | None = if_both(ClientLoad.merged)
     stores: Mapping[int, str] = adds_up(operator.or_, default_factory=dict)
     load_generators: tuple[LoadGenerator, ...] = summed(default=())
-    problems: tuple[Problem, ...] = adds_up(lambda ours, theirs: worst_first((*ours, *theirs)), default=())
+    problems: tuple[Problem, ...] = adds_up(lambda left, theirs: worst_first((*left, *theirs)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""

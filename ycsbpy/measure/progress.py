@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 __all__ = ["NullObserver", "Observer", "Observers", "Progress"]
 
 
-def _distinct_stores(ours: tuple[LostStore, ...], theirs: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
-    return tuple({store.store_id: store for store in (*ours, *theirs)}.values())
+def _distinct_stores(left: tuple[LostStore, ...], theirs: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
+    return tuple({store.store_id: store for store in (*left, *theirs)}.values())
 
 
 @dataclass(frozen=True, slots=True)

@@ -159,13 +159,13 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
         return []
     fastest_ns = min(0 if name.endswith(FAILURES) else service.min_ns for name, service in waiting.items())
     min_stall_ns = max(_MIN_STALL_NS, _USUAL_TIMES * fastest_ns)
-    own_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
+    scenario_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
     found = [
         stall
         for stall, waited_ns, max_wait_ns in _gaps(summary.windows)
         if stall.ns >= min_stall_ns and waited_ns >= stall.ns / 2 and max_wait_ns >= min_wait_ns
     ]
-    if own_ns >= sum(stall.ns for stall in found) / 2:  # the scenario itself has slept
+    if scenario_ns >= sum(stall.ns for stall in found) / 2:  # the scenario itself has slept
         return []
     return found
 
@@ -173,8 +173,8 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
 def _is_slow(summary: Summary, operation: str) -> bool:
     """Whether an operation spends most of its time in scenario code, and is slow enough to look like a stall."""
     parts = [part.service for name, part in summary.series.items() if kind_of(name) == operation]
-    is_own = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
-    return is_own and any(each.max_ns >= _MIN_STALL_NS for each in parts)
+    is_mostly_scenario = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
+    return is_mostly_scenario and any(each.max_ns >= _MIN_STALL_NS for each in parts)
 
 
 def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:

@@ -135,9 +135,9 @@ def stores_to_json(stores: Sequence[Store]) -> dict[str, Any]:
     shared = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
     entries = []
     for store in stores:
-        own = {name: value for name, value in store.config.items() if name not in shared}
+        specific = {name: value for name, value in store.config.items() if name not in shared}
         entry = {each.name: getattr(store, each.name) for each in fields(store)}
-        entries.append(entry | {"config": own if store.config else None, "points": [*map(list, store.points)]})
+        entries.append(entry | {"config": specific if store.config else None, "points": [*map(list, store.points)]})
     return {"stores": entries, "shared_config": shared}
 
 

@@ -364,8 +364,8 @@ class Summary:
 
     def _why_no_success(self, name: str) -> str:
         """Explain why an operation has no latencies. Return an empty string if its name is probably misspelt."""
-        if own_errors := [error for error in self.errors if error.kind == name]:
-            return error_text(own_errors[0])
+        if matching_errors := [error for error in self.errors if error.kind == name]:
+            return error_text(matching_errors[0])
         if self.accounting.ok and name not in self.by_kind:
             return ""
         return next(map(str, self.problems), "") or next(map(error_text, self.errors), "")

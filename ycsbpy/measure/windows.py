@@ -238,21 +238,21 @@ def merged_windows(ours: Sequence[Window], theirs: Sequence[Window]) -> Sequence
     return WindowLog(_merging(iter(ours), iter(theirs))) if ours and theirs else ours or theirs
 
 
-def _merging(ours: Iterator[Window], theirs: Iterator[Window]) -> Iterator[Window]:
-    one, other, end_ns = next(ours, None), next(theirs, None), 0
+def _merging(left: Iterator[Window], theirs: Iterator[Window]) -> Iterator[Window]:
+    one, other, end_ns = next(left, None), next(theirs, None), 0
     while one is not None and other is not None:
         ahead_ns = one.end_ns - other.end_ns
         if abs(ahead_ns) > min(one.end_ns - one.start_ns, other.end_ns - other.start_ns) // 2:
-            following = next(ours if ahead_ns < 0 else theirs, None)
+            following = next(left if ahead_ns < 0 else theirs, None)
             if following is not None:
                 one, other = (one.until(following), other) if ahead_ns < 0 else (one, other.until(following))
                 continue
         series, stores = added((one.series, other.series)), added((one.stores, other.stores))
         merged = Window(end_ns, max(one.end_ns, other.end_ns), series, stores)
         yield merged
-        one, other, end_ns = next(ours, None), next(theirs, None), merged.end_ns
+        one, other, end_ns = next(left, None), next(theirs, None), merged.end_ns
     yield from (window for window in (one, other) if window is not None)  # the other phase was shorter
-    yield from ours
+    yield from left
     yield from theirs
 
 

@@ -20,10 +20,10 @@ def usable_cores() -> int:
     return usable_cpus() if quota is None else max(1, min(usable_cpus(), int(quota + 0.5)))
 
 
-def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), own: Path = Path("/proc/self/cgroup")) -> float | None:
+def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), cgroup_file: Path = Path("/proc/self/cgroup")) -> float | None:
     """Return the tightest CPU quota of this process's cgroup and its ancestors, in CPUs; ``None`` without a limit."""
     try:
-        lines = own.read_text(errors="replace").splitlines()
+        lines = cgroup_file.read_text(errors="replace").splitlines()
     except OSError:
         return None
     quotas = []

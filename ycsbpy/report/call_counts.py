@@ -22,8 +22,8 @@ __all__ = ["call_lines", "call_rows", "event_rows", "flow_lines", "flow_text", "
 
 _NOTABLE_SHARE = 0.05
 """Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
-_NOTABLE_OWN_SHARE = 0.2
-_NOTABLE_OWN_NS = 1_000_000
+_NOTABLE_SCENARIO_TIME_FRACTION = 0.2
+_NOTABLE_SCENARIO_TIME_NS = 1_000_000
 _NOTABLE_MB_S = 1.0
 """Data rates below this many MB/s are not shown, because they limit neither a network nor a disk."""
 _SHOWN_EVENTS = 5
@@ -75,7 +75,7 @@ def call_rows(summary: Summary) -> list[list[str]]:
     for title in _FLOW_TITLES.values():
         if any(title in flow for flow in flows):
             columns[title] = [flow.get(title, "-") for flow in flows]
-    columns["scenario time, mean"] = [duration(_mean_own_ns(summary, name)) for name in names]
+    columns["scenario time, mean"] = [duration(_mean_scenario_time_ns(summary, name)) for name in names]
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
 
@@ -159,13 +159,17 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if OTHER_STATEMENTS in counts.statements:
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)
-    own_ns = _mean_own_ns(summary, name)
+    scenario_ns = _mean_scenario_time_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))
-    if own_ns >= _NOTABLE_OWN_NS and counts.own_ns >= _NOTABLE_OWN_SHARE * service_ns and not is_explained:
-        yield f"{duration(own_ns)} of each are the scenario's own code or sleep"
+    if (
+        scenario_ns >= _NOTABLE_SCENARIO_TIME_NS
+        and counts.own_ns >= _NOTABLE_SCENARIO_TIME_FRACTION * service_ns
+        and not is_explained
+    ):
+        yield f"{duration(scenario_ns)} of each are the scenario's own code or sleep"
 
 
-def _mean_own_ns(summary: Summary, name: str) -> float:
+def _mean_scenario_time_ns(summary: Summary, name: str) -> float:
     ended = summary.by_kind.get(name)
     return summary.calls[name].own_ns / ended.done if ended and ended.done else 0.0
 

@@ -199,9 +199,9 @@ def _rows(
     for kind in kinds:
         sides = [[each.latencies(kind, ranks, gate_level, service=service) for each in side] for side in (old, new)]
         for rank in ranks:
-            ours, theirs = ([run[rank] for run in side] for side in sides)
+            before, theirs = ([run[rank] for run in side] for side in sides)
             level = gate_level if (kind, rank) in gated else latency_level
-            change = compare(ours, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
+            change = compare(before, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
             rows.append(ComparisonRow(kind, rank, change))
     if any(each.kinds != set(kinds) for each in runs):
         return rows, []
@@ -221,8 +221,10 @@ def _overall_rows(
     sides = [[each.overall(levels["p95"], service=service) for each in side] for side in (old, new)]
     for name, level in levels.items():
         if all(name in run for side in sides for run in side):
-            ours, theirs = ([run[name] for run in side] for side in sides)
-            yield ComparisonRow(name, None, compare(ours, theirs, level, more_is_faster=name in TITLES, narrow=narrow))
+            before, theirs = ([run[name] for run in side] for side in sides)
+            yield ComparisonRow(
+                name, None, compare(before, theirs, level, more_is_faster=name in TITLES, narrow=narrow)
+            )
 
 
 def _capacity_rows(
@@ -232,17 +234,19 @@ def _capacity_rows(
     for each in (*old, *new):
         if each.document.capacity is None:
             raise UsageError(f"{each.name} has no capacity; compare runs with runs, and searches with searches")
-    ours, theirs = ([each for each in side if each.has_metrics] for side in (old, new))
-    if not ours:
+    before, theirs = ([each for each in side if each.has_metrics] for side in (old, new))
+    if not before:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
-    return [_rate_row(CAPACITY, ours, theirs, level_of(1), conditions)] if theirs else []
+    return [_rate_row(CAPACITY, before, theirs, level_of(1), conditions)] if theirs else []
 
 
 def _rate_row(
     kind: str, old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, conditions: Sequence[FailOn]
 ) -> ComparisonRow:
-    ours, theirs = ([each.rate() for each in side] for side in (old, new))
-    change = compare(ours, theirs, level, more_is_faster=True, narrow=_smallest_relevant_change(conditions, kind, None))
+    before, theirs = ([each.rate() for each in side] for side in (old, new))
+    change = compare(
+        before, theirs, level, more_is_faster=True, narrow=_smallest_relevant_change(conditions, kind, None)
+    )
     return ComparisonRow(kind, None, change)
 
 
@@ -361,8 +365,8 @@ def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:
-    ours, theirs = old.run.diagnosis, new.run.diagnosis
-    found = differences(ours.stores, theirs.stores) if ours and theirs else []
+    old_diagnosis, theirs = old.run.diagnosis, new.run.diagnosis
+    found = differences(old_diagnosis.stores, theirs.stores) if old_diagnosis and theirs else []
     for name, before, after in found[:_MAX_DIFFERENCES_SHOWN]:
         yield f"the clusters differ in {name}: {before} → {after}"
     if len(found) > _MAX_DIFFERENCES_SHOWN:

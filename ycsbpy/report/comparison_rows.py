@@ -97,8 +97,8 @@ class FailOn:
         """Whether the condition applies to this operation and percentile."""
         if rank is None:
             return self.name in (RATE, kind)
-        own_kind, _, _ = self.name.rpartition(".p")
-        return rank == self.rank and own_kind.upper() in ("", kind.upper())
+        condition_kind, _, _ = self.name.rpartition(".p")
+        return rank == self.rank and condition_kind.upper() in ("", kind.upper())
 
 
 class Check(NamedTuple):

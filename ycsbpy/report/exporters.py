@@ -53,15 +53,15 @@ def _summary_entries(summary: Summary, show: Latency, ranks: Sequence[float]) ->
     returns = _returns(series, summary.block_sizes)
     for row in rows(series, summary.seconds, show, ranks, summary.block_sizes):
         # Java marks intended latencies only if it shows both.
-        own_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
-        stats, name = row.stats, java_name(own_name)
+        series_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
+        stats, name = row.stats, java_name(series_name)
         yield name, "Operations", stats.count
         yield name, "AverageLatency(us)", stats.mean_ns / 1000
         yield name, "MinLatency(us)", _us(stats.min_ns)
         yield name, "MaxLatency(us)", _us(stats.max_ns)
         for rank, value in stats.percentiles_ns.items():
             yield name, f"{ordinal(rank)}PercentileLatency(us)", _us(value)
-        yield from returns.pop(own_name, [])
+        yield from returns.pop(series_name, [])
     for entries in returns.values():  # kinds without a successful operation
         yield from entries
 

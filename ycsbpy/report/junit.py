@@ -35,8 +35,10 @@ def write_junit(document: Document, path: str) -> None:
     Raises ``RunError`` if the file cannot be written.
     """
     verdicts = [verdict for phase in document.phases for verdict in phase.objectives]
-    own = {verdict.problem for verdict in verdicts}
-    cases = [_case_for_problems(document.command, (problem for problem in document.headlines if problem not in own))]
+    slo_problems = {verdict.problem for verdict in verdicts}
+    cases = [
+        _case_for_problems(document.command, (problem for problem in document.headlines if problem not in slo_problems))
+    ]
     cases += [_Case(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
     if (capacity := document.capacity) is not None:
         name = " and ".join(capacity.objectives)

@@ -74,11 +74,11 @@ class RawLines:
 
 def _names(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
     """Return, per operation kind and outcome, the two labels to write and whether it counts in the total."""
-    name = _go_ycsb_name if as_go_ycsb else _own_name
+    name = _go_ycsb_name if as_go_ycsb else _default_labels
     return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 
 
-def _own_name(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
+def _default_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     return kind, outcome.name, outcome is Outcome.OK
 
 

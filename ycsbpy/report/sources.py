@@ -22,7 +22,7 @@ __all__ = ["Source", "Sources", "folders_in", "read_reports"]
 Source = str | os.PathLike[str] | Document | Summary
 Sources = Source | Sequence[Source]
 
-_OURS = re.compile(rb'"tool":\s*"ycsbpy"')
+_REPORT_SIGNATURE = re.compile(rb'"tool":\s*"ycsbpy"')
 
 
 def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
@@ -32,13 +32,13 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
     """
     items = _as_sequence(sources)
     for number, source in enumerate(items, 1):
-        own = f"{name} {number}" if len(items) > 1 else name
+        label = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
-            yield NamedDocument(own, _document_of(source))
+            yield NamedDocument(label, _document_of(source))
         elif isinstance(source, Document):
-            yield NamedDocument(own, source)
+            yield NamedDocument(label, source)
         elif not isinstance(source, str | os.PathLike):
-            raise UsageError(f"{own}: a {type(source).__name__} is no report; give a file, a folder or a result")
+            raise UsageError(f"{label}: a {type(source).__name__} is no report; give a file, a folder or a result")
         elif os.path.isdir(source):  # noqa: PTH112  this raises nothing for a name that is too long
             yield from _in_folder(Path(source))
         else:
@@ -92,4 +92,4 @@ def _is_damaged_report(path: Path) -> bool:
             beginning = file.read(200)
     except OSError:
         return True
-    return not beginning or bool(_OURS.search(beginning))
+    return not beginning or bool(_REPORT_SIGNATURE.search(beginning))

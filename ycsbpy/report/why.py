@@ -152,8 +152,8 @@ def where_time_went(summary: Summary) -> Lead:
     # A capacity search diagnoses the step that overloaded the database.
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
     times, endings = ". ".join(_sentence(each, rate) for each in shown), [diagnosis.ruled_out]
-    is_own_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
-    if summary.accounting.ok and not (diagnosis.findings or is_own_time or total_stall_ns(summary)):
+    is_scenario_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
+    if summary.accounting.ok and not (diagnosis.findings or is_scenario_time or total_stall_ns(summary)):
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     subject = subject_in(diagnosis)

@@ -16,7 +16,16 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.workload.base import Workload
 
-__all__ = ["INTERRUPTED", "Methods", "abandoned", "checked", "method_table", "own_calls_of", "raised", "with_own_calls"]
+__all__ = [
+    "INTERRUPTED",
+    "Methods",
+    "abandoned",
+    "checked",
+    "get_custom_calls",
+    "method_table",
+    "raised",
+    "with_custom_calls",
+]
 
 INTERRUPTED = "interrupted"
 """The error name of operations that were interrupted in flight."""
@@ -39,20 +48,20 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
     return tuple(_checked_scan(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods))
 
 
-def with_own_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:
+def with_custom_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:
     """Add the workload's custom calls to a table of driver methods."""
-    by_kind = {**dict(enumerate(methods)), **own_calls_of(driver, workload, phase)}
+    by_kind = {**dict(enumerate(methods)), **get_custom_calls(driver, workload, phase)}
     return tuple(by_kind.get(kind, _never) for kind in range(len(workload.kind_names)))
 
 
-def own_calls_of(
+def get_custom_calls(
     driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> Mapping[int, Callable[[Operation], Any]]:
     """Return the workload's custom calls by operation kind. Raises ``NotSupportedError`` if the driver is blocking."""
-    own = workload.own_calls(driver, phase)
-    if own and not isinstance(driver, Driver):
+    custom = workload.own_calls(driver, phase)
+    if custom and not isinstance(driver, Driver):
         raise NotSupportedError(f"the calls of {driver.name} block, and this workload needs coroutines")
-    return own
+    return custom
 
 
 def _checked_scan(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:

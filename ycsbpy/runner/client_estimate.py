@@ -54,7 +54,7 @@ _FAILURES = ("-FAILED", "-UNKNOWN")
 _ALL_BUSY = 0.8
 _MAX_STALL_FRACTION = 0.1
 """No client count is advised if the server was unresponsive for this fraction of the time, which distorts the mean."""
-_MOSTLY_OWN = 0.75
+_SCRIPT_BOUND_FRACTION = 0.75
 """If this fraction of the time is spent in a scenario's code or sleeps, its clients barely load the cluster."""
 _SLOW_WRITE_NS = 4_000_000
 """A write that takes this much longer than a read may wait for a slow sync."""
@@ -98,7 +98,9 @@ def too_few_clients(
     busy = rate * mean_ns / NS_PER_SECOND if rate else _in_flight(summary)
     if busy < _ALL_BUSY * summary.clients:
         return None
-    if not _is_mostly_own(summary) and (is_unsteady(summary) or _may_queue(summary, stores, has_headroom=has_headroom)):
+    if not _is_script_bound(summary) and (
+        is_unsteady(summary) or _may_queue(summary, stores, has_headroom=has_headroom)
+    ):
         return None
     if has_slow_writes(summary) and not knows_writes:
         return None
@@ -118,7 +120,7 @@ def has_slow_writes(summary: Summary) -> bool:
     read_ns = min((ns for kind, ns in usual_ns.items() if kind not in writes), default=0)
     slow = [kind for kind in writes if usual_ns[kind] - read_ns >= _SLOW_WRITE_NS]
     waited_ns = sum((usual_ns[kind] - read_ns) * completed[kind].total for kind in slow)
-    return not _is_mostly_own(summary) and waited_ns > _NOTABLE_WRITES * _service_ns(summary)
+    return not _is_script_bound(summary) and waited_ns > _NOTABLE_WRITES * _service_ns(summary)
 
 
 def _is_write(summary: Summary, kind: str) -> bool:
@@ -168,7 +170,7 @@ class ClientEstimate:
 
     def _problem(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
-        highest = max([rate for _, rate in plan.target_points], default=plan.own_target or 0.0)
+        highest = max([rate for _, rate in plan.target_points], default=plan.shard_target or 0.0)
         batch = records_per_call(self._so_far()) if plan.steps else plan.batch
         rate = highest / batch
         enough = f"{per_second(highest * shards)} per second need {needed(rate, service_ns) * shards:,} (--threads)"
@@ -197,10 +199,10 @@ class ClientEstimate:
 def _needs_diagnosis(summary: Summary) -> bool:
     """Whether a scenario may be limited by locks, scans or too many calls, which only the final diagnosis can show."""
     counts = sum(summary.calls.values(), CallCounts())
-    if counts.own_ns - counts.own_in_transactions_ns >= _MOSTLY_OWN * _service_ns(summary):
+    if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOUND_FRACTION * _service_ns(summary):
         return False
-    has_own_statements = bool(counts.statements) and not counts.key_calls
-    return has_own_statements or max(counts.calls, counts.keys_found) >= _MANY_CALLS * summary.accounting.done
+    has_custom_statements = bool(counts.statements) and not counts.key_calls
+    return has_custom_statements or max(counts.calls, counts.keys_found) >= _MANY_CALLS * summary.accounting.done
 
 
 def _reach(clients: int, service_ns: float, batch: float) -> str:
@@ -246,8 +248,8 @@ def _in_flight(summary: Summary) -> float:
     return _service_ns(summary) / max(1, summary.elapsed_ns)
 
 
-def _is_mostly_own(summary: Summary) -> bool:
-    return sum(counts.own_ns for counts in summary.calls.values()) >= _MOSTLY_OWN * _service_ns(summary)
+def _is_script_bound(summary: Summary) -> bool:
+    return sum(counts.own_ns for counts in summary.calls.values()) >= _SCRIPT_BOUND_FRACTION * _service_ns(summary)
 
 
 def _highest_rate(summary: Summary) -> float:

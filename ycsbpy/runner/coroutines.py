@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, Shortcut, StepCall
-from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
+from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_custom_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
@@ -41,13 +41,13 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     plan = phase.plan
     driver_methods = with_inner_times(method_table(driver, phase.workload), phase)
     with counting_clients(plan.all_clients or plan.clients):
-        methods = with_own_calls(driver_methods, driver, phase.workload, plan.phase)
+        methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), StepCall):
             phase.tallies[phase.workload.kind_names[kind]] = step.tally
     if phase.retries is not None:
-        own_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
-        methods = phase.retries.coroutines(methods, own_kinds)
+        custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
+        methods = phase.retries.coroutines(methods, custom_kinds)
     clients = _Clients(phase, methods)
     tasks = [clients.start(number) for number in plan.shard.numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None

@@ -324,7 +324,7 @@ class _PhaseRun:
             return round(plan.count / plan.target * NS_PER_SECOND)
         return min(schedule.times.due_ns(plan.all_operations), schedule.times.end_ns)
 
-    def _has_own_times(self) -> bool:
+    def _has_variable_rate(self) -> bool:
         """Whether the target rate varies, because of stages, random arrivals or a trace."""
         plan = self._plan
         return bool(plan.stages) or plan.arrival_seed is not None or plan.recorded is not None
@@ -374,7 +374,7 @@ class _PhaseRun:
         counts = replace(
             counts,
             elapsed_ns=self._end_ns(result.ended_ns) - self._state.origin_ns,
-            scheduled_ns=self._scheduled_ns() if self._has_own_times() else 0,
+            scheduled_ns=self._scheduled_ns() if self._has_variable_rate() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
             attempts=result.attempts if retries is None else retries.attempts(accounting.done, result.attempts),

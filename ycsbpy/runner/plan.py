@@ -100,7 +100,7 @@ class PhasePlan:
             counts,
             phase=self.phase.name.lower(),
             clients=self.clients,
-            target=self.own_target,
+            target=self.shard_target,
             targets=self.target_points,
             batch=self.batch,
         )
@@ -131,7 +131,7 @@ class PhasePlan:
         return -(-(self.count or 0) // self.batch)
 
     @property
-    def own_target(self) -> float | None:
+    def shard_target(self) -> float | None:
         """This shard's part of the target rate. With stages, their average rate is used."""
         whole = mean_rate(self.stages) if self.stages else self.target
         return None if whole is None else whole / self.shard.count

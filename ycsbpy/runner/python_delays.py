@@ -237,8 +237,8 @@ def _users_line(frame: FrameType | None) -> str:
         frame = frame.f_back
     if frame is None or not frames:
         return ""
-    is_own_task = _module(frames[-1]).startswith("scenario_")
-    if not is_own_task and not _module(frame).startswith(_CALLERS):
+    is_scenario_task = _module(frames[-1]).startswith("scenario_")
+    if not is_scenario_task and not _module(frame).startswith(_CALLERS):
         return ""
     last = next(one for one in frames if one.f_globals is frames[-1].f_globals)
     file = last.f_code.co_filename

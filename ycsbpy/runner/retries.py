@@ -49,7 +49,7 @@ class InsertRetries:
         self._limit = plan.insert_retries.limit
         self._pauses_s = plan.insert_retries.backoff or (plan.insert_retries.interval,)
         self._workload = workload
-        self._own_kinds: Collection[int] = ()
+        self._custom_kinds: Collection[int] = ()
         self._transient = TRANSIENT_FROM_START
         self._clock = clock
         self._deadline_ns = deadline_ns
@@ -66,10 +66,10 @@ class InsertRetries:
             return in_engine
         return (in_engine or Attempts(operations + self._again)) + Attempts(0, dict(self._failed))
 
-    def coroutines(self, methods: Methods, own_kinds: Collection[int] = ()) -> Methods:
-        """Wrap async driver methods with retries. ``own_kinds`` are the operation kinds that the workload implements
+    def coroutines(self, methods: Methods, custom_kinds: Collection[int] = ()) -> Methods:
+        """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements
         itself."""
-        self._own_kinds = own_kinds
+        self._custom_kinds = custom_kinds
         return self._wrap_methods(methods, self._coroutine)
 
     def blocking(self, methods: Methods) -> Methods:
@@ -124,7 +124,7 @@ class InsertRetries:
         return True
 
     def _is_safe_to_retry(self, op: Operation, result: Result) -> bool:
-        if op.kind in self._own_kinds:
+        if op.kind in self._custom_kinds:
             return self._workload._ycsbpy_is_safe_to_retry(op, result)  # noqa: SLF001  ours
         return result.outcome is Outcome.FAILED or op.kind in _INSERTS
 

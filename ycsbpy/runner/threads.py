@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_own_calls
+from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_custom_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import ThreadsWatch
 from ycsbpy.runner.read_modify_write import with_inner_times
@@ -147,7 +147,7 @@ class _ThreadClient:
         phase, workload = self.phase, self.workload
         dispenser, now_ns, number_of = phase.dispenser, phase.clock.now_ns, phase.plan.phase
         methods = with_inner_times(method_table(phase.driver, workload), phase)
-        methods = with_own_calls(methods, phase.driver, workload, number_of)
+        methods = with_custom_calls(methods, phase.driver, workload, number_of)
         if phase.retries is not None:
             methods = phase.retries.blocking(methods)
         while True:

@@ -291,8 +291,8 @@ def _check(config: Config, scenario: Scenario) -> None:
 def _warnings(config: Config, scenario: Scenario) -> list[str]:
     arguments = set(scenario._inputs_of([*scenario.steps, *_plain_steps(scenario)]))  # noqa: SLF001  ours
     used = _USED_PROPERTIES | arguments
-    has_own_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
-    if has_own_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:
+    has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
+    if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:
         used -= {"recordcount"}
     unused = [
         name

@@ -82,7 +82,7 @@ def _simulate_load(
     max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
-        step, numbers = numbered.step, numbered.own_numbers(records)
+        step, numbers = numbered.step, numbered.relative_range(records)
         done = dry_run.simulate(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
         if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
             done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them

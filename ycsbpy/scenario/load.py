@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.own_tables import LoadLog, OwnTables
+    from ycsbpy.drivers.own_tables import LoadLog, ScenarioTableManager
     from ycsbpy.ops import Result
     from ycsbpy.scenario.db import Table
     from ycsbpy.scenario.definition import Function, Scenario, Step
@@ -114,7 +114,7 @@ class ScenarioLoad(ScenarioWorkload):
         steps = self.config.numbered_steps()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
-            if records := numbered.own_numbers(self.records):
+            if records := numbered.relative_range(self.records):
                 block = self.config.batch_size_of(numbered)
                 operations = range(first_operation, first_operation + len(records[::block]))
                 tasks.append(_Task(numbered.step, kind, numbered.numbers.start, records, block, operations))
@@ -207,20 +207,20 @@ class ScenarioLoad(ScenarioWorkload):
         return {task.step.name: task.loaded for task in self._tasks}
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        own_tables = capabilities_of(driver).own_tables
-        if self.scenario.loads_in_blocks and own_tables is not None:
-            await self._prepare_batches(own_tables(driver))
+        scenario_tables = capabilities_of(driver).scenario_tables
+        if self.scenario.loads_in_blocks and scenario_tables is not None:
+            await self._prepare_batches(scenario_tables(driver))
         if self.config.origin("insertcount") == REPEATS:
-            self._can_repeat = await own_tables(driver).repeatable_calls() if own_tables else lambda _: False
+            self._can_repeat = await scenario_tables(driver).repeatable_calls() if scenario_tables else lambda _: False
         return await super()._ycsbpy_connect(driver, phase, clients)
 
-    async def _prepare_batches(self, own: OwnTables) -> None:
+    async def _prepare_batches(self, scenario_tables: ScenarioTableManager) -> None:
         """Read the batch log, and choose the order of the batches."""
-        self._can_roll_back = not await own.why_not_durable(self.tables)
+        self._can_roll_back = not await scenario_tables.why_not_durable(self.tables)
         if not self.config.boolean("ignoremanifest"):
-            self._log = await own.load_log(self.table)
+            self._log = await scenario_tables.load_log(self.table)
         has_key_ranges = self.scenario._traits.key_ranges is not None  # noqa: SLF001  hidden from users
-        if has_key_ranges and own.stores_in_key_order and self._log is not None and self._can_roll_back:
+        if has_key_ranges and scenario_tables.stores_in_key_order and self._log is not None and self._can_roll_back:
             keeps_shards = not self.config.has_order  # each shard of such a load checks and resumes its own batches
             for task in self._tasks:
                 task.order = StripedOrder(len(task.operations), self._shard.count, keeps_shards=keeps_shards)

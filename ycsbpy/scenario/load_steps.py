@@ -27,7 +27,7 @@ class NumberedStep(NamedTuple):
     step: Step
     numbers: range
 
-    def own_numbers(self, wanted: range) -> range:
+    def relative_range(self, wanted: range) -> range:
         """Return the part of a load-wide record range that belongs to this step, as step-relative numbers."""
         first = self.numbers.start
         return range(len(self.numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]

@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
     from types import ModuleType
 
-__all__ = ["OwnModules"]
+__all__ = ["ScenarioModules"]
 
 _SHARED = ("__main__", "ycsbpy")
 
 
-class OwnModules:
+class ScenarioModules:
     """The modules of one scenario: those from its folder, and from folders that it adds to ``sys.path``."""
 
-    _current: ClassVar[OwnModules | None] = None
+    _current: ClassVar[ScenarioModules | None] = None
 
     def __init__(self, folder: Path) -> None:
         self._folder = str(folder)
@@ -71,7 +71,7 @@ class OwnModules:
 
     def use(self) -> None:
         """Make this scenario's local modules importable, replacing those of the previously active scenario."""
-        if OwnModules._current is not self:
+        if ScenarioModules._current is not self:
             self._make_current()
             self._others = set(sys.modules)
             sys.path += self._paths
@@ -100,7 +100,7 @@ class OwnModules:
         return spec is not None and spec.origin is not None
 
     def _make_current(self) -> None:
-        last, OwnModules._current = OwnModules._current, self
+        last, ScenarioModules._current = ScenarioModules._current, self
         if last is not None:
             last._put_away()  # noqa: SLF001  of the same class
 

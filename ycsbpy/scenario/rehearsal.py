@@ -35,8 +35,8 @@ __all__ = ["ALL_CALLS", "Call", "DryRun", "Rehearsed", "may_need_server"]
 
 _SECONDS = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
-_OWN_CALLS = ("sql", "command")
-ALL_CALLS = frozenset({"keys", *_OWN_CALLS})
+_SERVER_ONLY_APIS = ("sql", "command")
+ALL_CALLS = frozenset({"keys", *_SERVER_ONLY_APIS})
 _DEFINITE_SCRIPT_ERRORS = (
     "raised_NameError",
     "raised_MissingAwaitError",
@@ -102,11 +102,11 @@ class DryRun:
         self._calls: list[Call] = []
         table = table_of(scenario, config, MemoryDriver())
         noting = _NotingAccess(table.access, self._calls, table.is_raw, calls, check_command)
-        has_own_calls = any(call in calls for call in _OWN_CALLS)
+        has_server_apis = any(call in calls for call in _SERVER_ONLY_APIS)
         # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
-        may_be_raw = scenario.has_transactions if calls == ALL_CALLS else not has_own_calls
+        may_be_raw = scenario.has_transactions if calls == ALL_CALLS else not has_server_apis
         is_raw = table.is_raw and may_be_raw
-        self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_dry_run=has_own_calls)
+        self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_dry_run=has_server_apis)
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
     def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
@@ -150,7 +150,7 @@ class DryRun:
                         result = await performer.execute(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
-            lacks_responses = has_lookups or any(call.name in _OWN_CALLS for call in self._calls)
+            lacks_responses = has_lookups or any(call.name in _SERVER_ONLY_APIS for call in self._calls)
             has_ended_early = bool(result.outcome) or any(call.name == "rollback" for call in self._calls)
             needs_server = lacks_responses and has_ended_early and result.error not in _DEFINITE_SCRIPT_ERRORS
             if needs_server:
@@ -170,7 +170,7 @@ class _NotingAccess:
     target: Any
     calls: list[Call]
     is_raw: bool
-    own_calls: Collection[str]
+    supported_apis: Collection[str]
     check_command: CommandCheck | None
     locks: bool = False
     is_block: bool = False
@@ -183,18 +183,18 @@ class _NotingAccess:
     def __getattr__(self, name: str) -> Any:
         if name == "end_record" and not self.is_block:
             raise AttributeError(name)
-        if name not in _OWN_CALLS:
-            if "keys" not in self.own_calls and name.startswith(("get", "put", "delete", "scan", "compare")):
-                if "sql" in self.own_calls:
+        if name not in _SERVER_ONLY_APIS:
+            if "keys" not in self.supported_apis and name.startswith(("get", "put", "delete", "scan", "compare")):
+                if "sql" in self.supported_apis:
                     raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
-                instead = " or ".join(f"db.{call}(…)" for call in sorted(self.own_calls))
+                instead = " or ".join(f"db.{call}(…)" for call in sorted(self.supported_apis))
                 raise NotSupportedError(f"this database has no key-value API; write {instead}")
             return partial(self._call, name)
-        if name not in self.own_calls:
+        if name not in self.supported_apis:
             raise AttributeError(name)
-        return partial(self._own_call, name)
+        return partial(self._record_server_call, name)
 
-    async def _own_call(self, name: str, *arguments: Any) -> Rows | None:
+    async def _record_server_call(self, name: str, *arguments: Any) -> Rows | None:
         if name == "command" and self.check_command is not None:
             self.check_command(*arguments)
         script = self.check_command(arguments) if name == "sql" and self.check_command is not None else None
@@ -205,7 +205,7 @@ class _NotingAccess:
         return Rows() if name == "sql" else None
 
     async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
-        if options.get("ttl") and "sql" in self.own_calls and self.own_calls != ALL_CALLS:
+        if options.get("ttl") and "sql" in self.supported_apis and self.supported_apis != ALL_CALLS:
             raise refusal("ttl in sql")
         if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):
             raise refusal("swap" if name == "compare_and_swap" else "ttl")

@@ -18,7 +18,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.garbage import before_foreign_code
 from ycsbpy.scenario.definition import Scenario
-from ycsbpy.scenario.own_modules import OwnModules
+from ycsbpy.scenario.own_modules import ScenarioModules
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
@@ -73,7 +73,7 @@ class Script:
 
 class _LoadedScript(NamedTuple):
     scenario: Scenario
-    modules: OwnModules
+    modules: ScenarioModules
 
 
 _loaded_scripts: dict[tuple[str, bytes], _LoadedScript] = {}
@@ -110,7 +110,7 @@ def scenario_in(script: Script) -> Scenario:
 def _run(file: str, source: bytes) -> _LoadedScript:
     """Execute a scenario's file as a new module that can import from its folder. Raises ``UsageError`` on failure."""
     path = Path(file)
-    module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), OwnModules(path.parent)
+    module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), ScenarioModules(path.parent)
     module.__file__ = file
     before_foreign_code()
     loading = _is_loading.set(True)

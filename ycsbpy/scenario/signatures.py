@@ -52,5 +52,5 @@ def _is_for_another_value(argument: inspect.Parameter, role: str, scenario: Scen
         return False
     declared = (*scenario.parameters, *scenario.lookups, *scenario._derived)  # noqa: SLF001  ours
     is_filled_by_name = name in declared or find_property(name) is not None
-    has_own_value = argument.default is not argument.empty and argument.default is not None
-    return is_filled_by_name or has_own_value or name in _BY_POSITION
+    has_default = argument.default is not argument.empty and argument.default is not None
+    return is_filled_by_name or has_default or name in _BY_POSITION

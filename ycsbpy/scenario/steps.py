@@ -64,7 +64,7 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     )
     if not isinstance(access, Sessions):
         return table
-    access.has_own_tables = scenario._has_tables  # noqa: SLF001  ours
+    access.has_scenario_tables = scenario._has_tables  # noqa: SLF001  ours
     return replace(table, seconds=access.seconds, has_sessions=True)
 
 

@@ -132,14 +132,14 @@ class ScenarioWorkload(StepSource, Workload):
     async def _check_names_of_clients(self, driver: DriverBase, clients: Sessions) -> None:
         """Raise ``UsageError`` if an ``on_connect`` hook makes table names resolve to other tables than the load
         creates."""
-        own_tables, has_set_up = capabilities_of(driver).own_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
+        scenario_tables, has_set_up = capabilities_of(driver).scenario_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
         if (
-            own_tables is None
+            scenario_tables is None
             or not (has_set_up and self.tables and self.scenario.schema_steps)
             or self.config.boolean("ignoremanifest")
         ):
             return
-        if names := await own_tables(driver).names_with_other_meaning(self.tables, clients):
+        if names := await scenario_tables(driver).names_with_other_meaning(self.tables, clients):
             raise UsageError(
                 f"after on_connect, the name {printable(names[0])} means another table than the one of the scenario's "
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"
@@ -151,9 +151,9 @@ class ScenarioWorkload(StepSource, Workload):
         self._calls_of_database = capabilities_of(driver).scenario_calls
         if check_command := capabilities_of(driver).check_command:
             self._check_command = partial(check_command, driver)
-        if self.tables and capabilities_of(driver).own_tables is not None:
+        if self.tables and capabilities_of(driver).scenario_tables is not None:
             self._calls_of_database -= {"keys"}
-        if self.tables and capabilities_of(driver).own_tables is None and driver.keeps_data:
+        if self.tables and capabilities_of(driver).scenario_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             advice = advise_databases(self.script, self.config)
             raise NotSupportedError(f"{database} has only the key-value API, and this scenario has tables; {advice}")
@@ -205,7 +205,7 @@ class ScenarioWorkload(StepSource, Workload):
             sample = [operation for operation in self._small_sample if operation.name == numbered.step.name]
             pairs = {key: value for operation in sample for key, value in operation.written.items()}
             size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
-            total += size * len(numbered.own_numbers(self.records)) // max(1, len(sample))
+            total += size * len(numbered.relative_range(self.records)) // max(1, len(sample))
         return total
 
     def sets_ttl(self, phase: Phase) -> bool:
@@ -231,7 +231,7 @@ class ScenarioWorkload(StepSource, Workload):
         one each."""
         dry_run, sample = DryRun(self._stand_in, self.config, self.seed), []
         for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
-            records = numbered.own_numbers(self.records)
+            records = numbered.relative_range(self.records)
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample

@@ -294,8 +294,8 @@ def compare(
         return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
     cases, weights = _cases((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
-    below = _half_width([theirs.error_above(ours) for ours, theirs in cases], weights, level)
-    above = _half_width([ours.error_above(theirs) for ours, theirs in cases], weights, level)
+    below = _half_width([theirs.error_above(old_fit) for old_fit, theirs in cases], weights, level)
+    above = _half_width([old_fit.error_above(theirs) for old_fit, theirs in cases], weights, level)
     low = -math.inf if any(run.at_least for run in old) else after - before - below
     high = math.inf if any(run.at_least for run in new) else after - before + above
     noise = fmean([math.sqrt(fmean(side.variance * side.runs for side in case)) for case in cases], weights)

@@ -62,7 +62,7 @@ class SpreadPrior:
         """Return the prior without the evidence of these rows, so that their runs do not count twice in their
         comparison."""
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
-        weights = probabilities(total - sum(own) for total, *own in terms)
+        weights = probabilities(total - sum(excluded) for total, *excluded in terms)
         return [_dot(weights, of_factor) for of_factor in zip(*_distributions(), strict=True)]
 
 

@@ -17,7 +17,7 @@ from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, Manifest
-from ycsbpy.tables.own_records import OwnRecords
+from ycsbpy.tables.own_records import RecordRecognizer
 from ycsbpy.tables.users import Heartbeat, User, using
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
@@ -95,17 +95,17 @@ class Deletion:
             table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
         self.start = _bytes(inner)
-        has_own_tables = self._lifecycle.drops_recorded_objects(table)
+        has_scenario_tables = self._lifecycle.drops_recorded_objects(table)
         created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
-        if created is not None and (created.tables or created.objects) and not has_own_tables:
+        if created is not None and (created.tables or created.objects) and not has_scenario_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
-        self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_own_tables)
+        self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_scenario_tables)
         named = Manifest.of(config)
-        self._records = OwnRecords(named, stored)
+        self._records = RecordRecognizer(named, stored)
         self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario
-        self._pattern = None if all_keys or has_own_tables else self._lifecycle.key_pattern(of_load=True)
+        self._pattern = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(of_load=True)
         self._knows_operations = False
         self._learning = asyncio.Lock()
         self._takes_any = False

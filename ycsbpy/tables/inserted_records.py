@@ -224,7 +224,7 @@ class _InsertTracker:
         if may_be_sent or results.numbering.shards > 1:
             rest = _Rest(results.settled, results.record_of(results.settled), may_be_sent, results.numbering)
         return _InsertsEntry(
-            results.numbering.shard, self._taken | results.own_gaps(), max(self._end, results.end), rest
+            results.numbering.shard, self._taken | results.current_job_gaps(), max(self._end, results.end), rest
         )
 
     async def renew(self) -> bool:

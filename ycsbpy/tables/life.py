@@ -110,7 +110,7 @@ class DataLifecycle:
     async def check_resume(self, table: Table, config: Config) -> None:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
-    async def proven_rest(self, table: Table, own: Part, start: int) -> Rest | None:
+    async def proven_rest(self, table: Table, part: Part, start: int) -> Rest | None:
         """Return where a load can safely resume, given a checkpoint at ``start``.
 
         ``None`` means that the caller can find out by looking up the records.

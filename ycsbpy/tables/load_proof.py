@@ -61,25 +61,25 @@ def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
 async def why_log_proves_nothing(table: Table) -> str:
     """Return why the batch log may disagree with the tables after a crash, or an empty string if it is reliable."""
     assert isinstance(table.catalog, ScenarioTables)
-    return await table.catalog.own.why_not_durable(table.catalog.names)
+    return await table.catalog.table_manager.why_not_durable(table.catalog.names)
 
 
-async def rest_of_scenario(table: Table, config: ScenarioConfig, own: Part, start: int) -> Rest:
+async def rest_of_scenario(table: Table, config: ScenarioConfig, this_part: Part, start: int) -> Rest:
     """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
     parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
     log = await table.load_log()
-    was_disturbed = any(span.stop > own.first + 1 for span in stored_suspects(table, parts).interruptions)
+    was_disturbed = any(span.stop > this_part.first + 1 for span in stored_suspects(table, parts).interruptions)
     if was_disturbed and (log is None or await why_log_proves_nothing(table)):
-        start = own.first  # version 0.4.0 kept the progress of such a load
+        start = this_part.first  # version 0.4.0 kept the progress of such a load
     if log is not None:
-        return Rest(await _start_by_log(table, config, log, own, start))
+        return Rest(await _start_by_log(table, config, log, this_part, start))
     if await table.is_empty():
-        return Rest(own.first)
-    if start == own.end:
+        return Rest(this_part.first)
+    if start == this_part.end:
         return Rest(start)
-    if isinstance(table.catalog, ScenarioTables) and await table.catalog.own.is_spread():
-        return Rest(own.first, repeats=True)  # one server can lose writes while the metadata's server does not
-    return Rest(start, repeats=not _has_ended_exactly(table, parts, own, start))
+    if isinstance(table.catalog, ScenarioTables) and await table.catalog.table_manager.is_spread():
+        return Rest(this_part.first, repeats=True)  # one server can lose writes while the metadata's server does not
+    return Rest(start, repeats=not _has_ended_exactly(table, parts, this_part, start))
 
 
 async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
@@ -93,24 +93,24 @@ async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
 
 async def _has_tables(table: Table) -> bool:
     assert isinstance(table.catalog, ScenarioTables)
-    return bool(await table.catalog.own.identities(table.catalog.names))
+    return bool(await table.catalog.table_manager.identities(table.catalog.names))
 
 
-async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, own: Part, start: int) -> int:
+async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, this_part: Part, start: int) -> int:
     if not await _has_tables(table):
-        return own.first  # the load creates the tables again, and empties the log
+        return this_part.first  # the load creates the tables again, and empties the log
     with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
         await log.compact()
     await check_log_has_tables(table, config)
     steps = config.numbered_steps()
-    if missing := log.missing(range(own.first, min(start, steps[-1].numbers.stop))):
+    if missing := log.missing(range(this_part.first, min(start, steps[-1].numbers.stop))):
         start = missing[0].start
     reason = ""
     if log.is_torn:
         reason = "a statement of the load has committed a part of a batch"
     elif _has_skipped_records(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
-    elif start < own.end and not await table.is_empty():
+    elif start < this_part.end and not await table.is_empty():
         reason = await why_log_proves_nothing(table)
     if reason:
         raise UsageError(f"--resume cannot tell which records are there: {reason}; {reload_advice(table)}")
@@ -123,10 +123,14 @@ def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
     return bool(begun and log.missing(range(begun[-1])))
 
 
-def _has_ended_exactly(table: Table, parts: dict[str, Part], own: Part, start: int) -> bool:
+def _has_ended_exactly(table: Table, parts: dict[str, Part], this_part: Part, start: int) -> bool:
     """Return whether earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
-    if own.shards > 1:
-        parts = {name: part for name, part in parts.items() if part.shards != own.shards or part.shard == own.shard}
+    if this_part.shards > 1:
+        parts = {
+            name: part
+            for name, part in parts.items()
+            if part.shards != this_part.shards or part.shard == this_part.shard
+        }
     furthest = {name: part for name, part in parts.items() if part.next >= start}
     for name, part in furthest.items():
         is_exact = part.next == part.end or (table.parse_entry(name, FORMAT) or {}).get("exact")

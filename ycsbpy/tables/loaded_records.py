@@ -174,7 +174,7 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
     go-ycsb hashes record numbers differently, and stores no manifest.
     """
     first = records[:3]
-    if job.has_own_workload or await missing_share(driver, job.workload, first[1:] or first) != 1:
+    if job.has_workload_object or await missing_share(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
     profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)

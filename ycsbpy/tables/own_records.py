@@ -9,13 +9,13 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Row
     from ycsbpy.tables.description import Manifest
 
-__all__ = ["OwnRecords"]
+__all__ = ["RecordRecognizer"]
 
 _MIN_HASHED_KEY = 10**12
 """The lowest key number that is taken for a hash. Applications count ids from 1, and almost no hash is this small."""
 
 
-class OwnRecords:
+class RecordRecognizer:
     """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
 
     def __init__(self, named: Manifest, stored: Manifest | None) -> None:

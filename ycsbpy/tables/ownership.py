@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.own_tables import Guard, OwnTables
+    from ycsbpy.drivers.own_tables import Guard, ScenarioTableManager
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.kept_note import Kept
 
@@ -45,7 +45,7 @@ class Ownership:
     """Whether a manifest exists, which means that a load got past creating the schema."""
     present: Mapping[str, str]
     """Maps each of the scenario's tables that currently exists to its identity."""
-    ours: Sequence[str]
+    owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
     missing: Sequence[str]
     """The declared tables that do not exist. Recorded key prefixes are exempt, as they exist only while they have
@@ -53,8 +53,8 @@ class Ownership:
 
     @property
     def foreign(self) -> list[str]:
-        ours = set(self.ours)
-        return [name for name in self.present if name not in ours]
+        owned_tables = set(self.owned_tables)
+        return [name for name in self.present if name not in owned_tables]
 
     @property
     def has_metadata(self) -> bool:
@@ -70,13 +70,19 @@ class Inventory:
     """Reads and writes the metadata about a scenario's objects, and compares it with the database."""
 
     def __init__(
-        self, catalog: Catalog, own: OwnTables, table: str, workload: ScenarioWorkload, *, uses_metadata: bool
+        self,
+        catalog: Catalog,
+        manager: ScenarioTableManager,
+        table: str,
+        workload: ScenarioWorkload,
+        *,
+        uses_metadata: bool,
     ) -> None:
-        self.catalog, self.own, self.table, self.workload = catalog, own, table, workload
+        self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
         self.names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
         self.kept_store = KeptObjectStore(
-            catalog, table, self.scenario.name, may_write=uses_metadata and own.has_objects
+            catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_objects
         )
         self.absent: set[str] = set()
         """The tables that did not exist when a run without a load began."""
@@ -111,7 +117,7 @@ class Inventory:
         if not self._last_entry or CREATED in await self.read_metadata():
             return
         state = await self._ownership_by(CreatedObjects.parse(self._last_entry, self.table), "")
-        if state.ours:
+        if state.owned_tables:
             await self.write(replace(state.created, stage=Stage.NONE))
 
     # -- ownership
@@ -130,24 +136,24 @@ class Inventory:
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
         elif created.checksums is None:
-            created, disowned = await narrowed(created, self.own, self.scenario)
-        present = await self.own.identities(list(dict.fromkeys([*self.names, *created.planned_tables])))
+            created, disowned = await narrowed(created, self.table_manager, self.scenario)
+        present = await self.table_manager.identities(list(dict.fromkeys([*self.names, *created.planned_tables])))
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
-            others = await self.own.identities([name for name in created.tables if name not in self.names])
-            present |= {name: others[name] for name in await self.own.proven(created.tables, others)}
+            others = await self.table_manager.identities([name for name in created.tables if name not in self.names])
+            present |= {name: others[name] for name in await self.table_manager.proven(created.tables, others)}
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
         recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
         missing = [name for name in self.names if name not in present and recorded.get(name) != ""]
-        ours = await self.own.proven(recorded, present)
-        return Ownership(created, stored, disowned, bool(manifest), present, ours, missing)
+        owned_tables = await self.table_manager.proven(recorded, present)
+        return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def checked_objects(self, state: Ownership) -> tuple[CreatedObjects, Kept]:
         """Verify the recorded objects against the database. Return those still owned, and those that a drop must
         keep."""
-        own = self.own
-        if not own.has_objects:
+        manager = self.table_manager
+        if not manager.has_objects:
             return state.created, {}
-        proven = await own.proven_objects(state.created.objects)
+        proven = await manager.proven_objects(state.created.objects)
         owned = {each.reference for each in proven}
         entries = {each: Reason.REPLACED for each in state.created.objects if each.reference not in owned}
         entries |= await self.kept_store.read() | state.disowned
@@ -155,27 +161,32 @@ class Inventory:
         for reason in Reason:
             objects = [each for each in entries if entries[each] is reason]
             has_identity = reason not in (Reason.REPLACED, Reason.INTERRUPTED)
-            find = own.proven_objects if has_identity else own.objects_named_like
+            find = manager.proven_objects if has_identity else manager.objects_named_like
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created, objects=tuple(proven)), kept
 
     def rights(self, purpose: Purpose, state: Ownership, kept: Kept, say: Callable[[str], None]) -> Rights:
         replaceable = [each for each, reason in kept.items() if reason.allows(purpose)]
         created = state.created
-        rights = Rights(purpose, self.names, state.ours, created.objects, replaceable, say, is_ready=created.is_ready)
+        rights = Rights(
+            purpose, self.names, state.owned_tables, created.objects, replaceable, say, is_ready=created.is_ready
+        )
         if purpose is not Purpose.SCHEMA:
             rights.mistaken = set(created.mistaken)
         return rights
 
     async def foreign_serials(self, state: Ownership) -> set[str]:
         """Return the database's internal ids of the user's tables. A rename does not change these ids."""
-        identities = [*(state.present[name] for name in state.ours), *(each.identity for each in state.created.objects)]
-        return await self.own.serials() - {"", *map(self.own.serial_of, identities)}
+        identities = [
+            *(state.present[name] for name in state.owned_tables),
+            *(each.identity for each in state.created.objects),
+        ]
+        return await self.table_manager.serials() - {"", *map(self.table_manager.serial_of, identities)}
 
     async def without_renamed(self, names: Sequence[str], foreign_serials: Collection[str]) -> list[str]:
         """Filter out the names to which one of the user's tables has been renamed."""
-        present = await self.own.identities(names) if foreign_serials else {}
-        return [name for name in names if self.own.serial_of(present.get(name, "")) not in foreign_serials]
+        present = await self.table_manager.identities(names) if foreign_serials else {}
+        return [name for name in names if self.table_manager.serial_of(present.get(name, "")) not in foreign_serials]
 
     # -- for a run without a load, such as that of a cache
 
@@ -188,8 +199,8 @@ class Inventory:
 
     async def claim_appeared(self) -> None:
         """Record the tables created since ``watch_absent_tables`` as owned, so that they can be dropped."""
-        names = list(await self.own.identities(sorted(self.absent)))
-        if appeared := await self.own.claim(await self.without_renamed(names, self._serials_before_run)):
+        names = list(await self.table_manager.identities(sorted(self.absent)))
+        if appeared := await self.table_manager.claim(await self.without_renamed(names, self._serials_before_run)):
             created = (await self.ownership()).created
             await self.write(replace(created, tables={**created.tables, **appeared}, stage=Stage.READY))
 
@@ -217,21 +228,25 @@ class Inventory:
         if other := await self._other_owner(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
-            way = f"delete them with: {printable(await self.own.drop_statement(list(state.present)), 1 << 20)}"
+            way = (
+                f"delete them with: {printable(await self.table_manager.drop_statement(list(state.present)), 1 << 20)}"
+            )
         return UsageError(f"{await self.why_foreign(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _other_owner(self, state: Ownership) -> str:
         """Return the ``--table`` value of another load that owns the conflicting tables, or an empty string."""
         foreign = {name: state.present[name] for name in state.foreign}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
-            for other, text in (await self.own.metadata_of_other_tables(self.table, CREATED)).items():
+            for other, text in (await self.table_manager.metadata_of_other_tables(self.table, CREATED)).items():
                 created = CreatedObjects.parse(text, other)
-                if created is not None and len(await self.own.proven(created.tables, foreign)) == len(foreign):
+                if created is not None and len(await self.table_manager.proven(created.tables, foreign)) == len(
+                    foreign
+                ):
                     return printable(other)
         return ""
 
     def names_text(self, names: Sequence[str]) -> str:
-        return printable(listed(self.own.noun, names), 400)
+        return printable(listed(self.table_manager.noun, names), 400)
 
 
 def listed(kind: str, names: Sequence[str]) -> str:

@@ -18,7 +18,7 @@ from ycsbpy.tables.kept_note import Reason
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ycsbpy.drivers.own_tables import DatabaseObject, OwnTables
+    from ycsbpy.drivers.own_tables import DatabaseObject, ScenarioTableManager
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.kept_note import Kept
 
@@ -39,7 +39,9 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     return CreatedObjects(stage=Stage.READY)
 
 
-async def narrowed(created_objects: CreatedObjects, own: OwnTables, scenario: Scenario) -> tuple[CreatedObjects, Kept]:
+async def narrowed(
+    created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
+) -> tuple[CreatedObjects, Kept]:
     """Split a pre-0.7.0 list of created objects into those that the scenario owns and those to keep.
 
     Objects that ``before_run`` may have created or renamed are kept. That function may since have been removed, so a
@@ -49,9 +51,9 @@ async def narrowed(created_objects: CreatedObjects, own: OwnTables, scenario: Sc
     if not (created_objects.objects or scenario._resets):
         return created_objects, {}
     load_texts, run_texts = _load_texts(scenario), texts_of(scenario._resets)
-    of_load = _references((await own.definitions_in(load_texts)).created)
-    of_run = _references((await own.definitions_in(run_texts)).created)
-    renamed = (await own.definitions_in([*load_texts, *run_texts])).renamed if run_texts else ()
+    of_load = _references((await manager.definitions_in(load_texts)).created)
+    of_run = _references((await manager.definitions_in(run_texts)).created)
+    renamed = (await manager.definitions_in([*load_texts, *run_texts])).renamed if run_texts else ()
     kept: Kept = {}
     for each in created_objects.objects:
         if each.reference in _references(renamed):
@@ -60,20 +62,20 @@ async def narrowed(created_objects: CreatedObjects, own: OwnTables, scenario: Sc
             kept[each] = Reason.BEFORE_RUN
         elif each.reference not in of_load and (each.kind == "table" or scenario._resets):
             kept[each] = Reason.DOUBTFUL
-    doubtful = {own.lasting_identity(each.identity) for each in renamed}
+    doubtful = {manager.lasting_identity(each.identity) for each in renamed}
     tables = {
         name: identity
         for name, identity in created_objects.tables.items()
-        if own.lasting_identity(identity) not in doubtful
+        if manager.lasting_identity(identity) not in doubtful
     }
     return replace(
         created_objects, tables=tables, objects=tuple(each for each in created_objects.objects if each not in kept)
     ), kept
 
 
-async def unlisted_objects(own: OwnTables, scenario: Scenario) -> Kept:
+async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> Kept:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
-    created, renamed = await own.definitions_in([*_load_texts(scenario), *texts_of(scenario._resets)])
+    created, renamed = await manager.definitions_in([*_load_texts(scenario), *texts_of(scenario._resets)])
     return {each: Reason.UNLISTED for each in created if each not in renamed}
 
 

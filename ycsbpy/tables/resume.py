@@ -59,27 +59,27 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
             )
     config = _with_range(config, same, parts)
-    own = Part.of(config)
-    start = min(own.end, _next_record(config, own, parts))
-    if (rest := await lifecycle_for(config).proven_rest(table, own, start)) is not None:
-        return _config_for_rest(table, config, own, start, rest)
-    if start > own.first:
-        if await _are_all_gone(driver, table, config, own._replace(next=start)):
+    this_part = Part.of(config)
+    start = min(this_part.end, _next_record(config, this_part, parts))
+    if (rest := await lifecycle_for(config).proven_rest(table, this_part, start)) is not None:
+        return _config_for_rest(table, config, this_part, start, rest)
+    if start > this_part.first:
+        if await _are_all_gone(driver, table, config, this_part._replace(next=start)):
             return config.with_warning(_BEGINS_AGAIN)
         start = await _start_for_holes(driver, table, config, start)
-    return None if start == own.end else _with_records(config, start, own.end)
+    return None if start == this_part.end else _with_records(config, start, this_part.end)
 
 
-def _config_for_rest(table: Table, config: Config, own: Part, start: int, rest: Rest) -> Config | None:
-    if rest.start == own.end:
+def _config_for_rest(table: Table, config: Config, this_part: Part, start: int, rest: Rest) -> Config | None:
+    if rest.start == this_part.end:
         return None
-    first = rest.start if rest.start == start else _turn_of(own, rest.start)
-    continued = _with_records(config, first, own.end)
+    first = rest.start if rest.start == start else _turn_of(this_part, rest.start)
+    continued = _with_records(config, first, this_part.end)
     if rest.repeats and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _refusal(config, f"was loaded with the seed {table.manifest.seed}; {_ADVICE_TO_KEEP}")
-        continued = continued.with_value("insertcount", str(own.end - first), REPEATS)
-    return continued.with_warning(_BEGINS_AGAIN) if own.first == first < start else continued
+        continued = continued.with_value("insertcount", str(this_part.end - first), REPEATS)
+    return continued.with_warning(_BEGINS_AGAIN) if this_part.first == first < start else continued
 
 
 def _with_manifest(config: Config, manifest: Manifest) -> Config:
@@ -118,17 +118,17 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
     return config
 
 
-def _next_record(config: Config, own: Part, parts: list[Part]) -> int:
+def _next_record(config: Config, this_part: Part, parts: list[Part]) -> int:
     """Return the record at which this load generator resumes, according to the checkpoints."""
-    start = first_missing(parts, own.first)
-    begun = [part for part in parts if part.end == own.end and part.first <= own.first < part.next]
-    if start >= own.end or (own.shards == 1 and start > own.first):
+    start = first_missing(parts, this_part.first)
+    begun = [part for part in parts if part.end == this_part.end and part.first <= this_part.first < part.next]
+    if start >= this_part.end or (this_part.shards == 1 and start > this_part.first):
         return start
-    alike = [part for part in begun if (part.shards, part.batch) == (own.shards, own.batch)]
-    if begun and not alike and (own.shards > 1 or len(parts) < begun[0].shards):
+    alike = [part for part in begun if (part.shards, part.batch) == (this_part.shards, this_part.batch)]
+    if begun and not alike and (this_part.shards > 1 or len(parts) < begun[0].shards):
         shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
         raise _refusal(config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values")
-    return max((part.next for part in alike if part.shard == own.shard), default=own.first)
+    return max((part.next for part in alike if part.shard == this_part.shard), default=this_part.first)
 
 
 async def _are_all_gone(driver: Driver | SyncDriver, table: Table, config: Config, part: Part) -> bool:
@@ -148,21 +148,23 @@ async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Co
 
     The result is usually ``start``, because the job finds and rewrites lost records itself.
     """
-    own, workload = Part.of(config), make_workload(config, 0)
+    this_part, workload = Part.of(config), make_workload(config, 0)
     stretch = stretch_of(RunSettings.from_config(config, "load"))
     if not numbers_its_records(workload):  # no lookups, so rewrite the records before a lost connection
         spans = stored_suspects(table, stored_parts(table, config)).before(start).interruptions
-        spans = [span for span in spans if span.stop > own.first]
-        return _turn_of(own, spans[0].start - stretch) if spans else start
-    if not can_find_holes(config, workload) or (start < own.end and workload.strict_data is None):
+        spans = [span for span in spans if span.stop > this_part.first]
+        return _turn_of(this_part, spans[0].start - stretch) if spans else start
+    if not can_find_holes(config, workload) or (start < this_part.end and workload.strict_data is None):
         return start
-    records = Acknowledged(own, await kept_records(driver, table, workload, range(own.first, start)))
+    records = Acknowledged(this_part, await kept_records(driver, table, workload, range(this_part.first, start)))
     search, suspects = HoleSearch(driver, workload, records, stretch), suspects_of_resume(table, config, start)
     if workload.strict_data is not None:  # the log of a load has one range of records
         holes = await search.find_all(suspects)
-        return _turn_of(own, holes.ranges[0].start) if holes else start
+        return _turn_of(this_part, holes.ranges[0].start) if holes else start
     has_holes = await search.finds_any(suspects)
-    return _turn_of(own, records.record(len(records) - 1)) if has_holes else start  # a job needs a record to write
+    return (
+        _turn_of(this_part, records.record(len(records) - 1)) if has_holes else start
+    )  # a job needs a record to write
 
 
 def _turn_of(part: Part, record: int) -> int:

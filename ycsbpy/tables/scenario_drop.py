@@ -38,7 +38,12 @@ _WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, break_
 class ScenarioDrop:
     def __init__(self, inventory: Inventory, driver: DriverBase, *, has_keys: bool) -> None:
         """Set ``has_keys`` if the scenario may also have a table for its key-value calls."""
-        self._inventory, self._own, self._driver, self._has_keys = inventory, inventory.own, driver, has_keys
+        self._inventory, self._table_manager, self._driver, self._has_keys = (
+            inventory,
+            inventory.table_manager,
+            driver,
+            has_keys,
+        )
         self._has_before_drop = bool(inventory.scenario._drop_steps)  # noqa: SLF001  hidden from users
         self._remainder = CreatedObjects()
         """The owned objects that the drop has not deleted."""
@@ -49,11 +54,11 @@ class ScenarioDrop:
         """Return a prompt that lists what would be deleted and kept. Raises ``UsageError`` if the drop is not
         allowed."""
         state, kept = await self._plan(await self._droppable())
-        doomed = self._by_kind([*await self._key_table(), *state.ours], state.created.objects)
+        doomed = self._by_kind([*await self._key_table(), *state.owned_tables], state.created.objects)
         if self._calls_before_drop(state):
             doomed.append("whatever before_drop removes")
         location = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
-        if database := await self._own.database_name():
+        if database := await self._table_manager.database_name():
             location = f"the database {printable(database)} of {location}"
         lines = [f"From {location}, this deletes:", *map(_WRAPPER.fill, doomed or ["only the scenario's metadata"])]
         if staying := await self._staying(state, kept):
@@ -73,15 +78,16 @@ class ScenarioDrop:
             selection.dropped_whole()
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
         if key_table := await self._key_table():
-            await self._own.drop_key_table(self._inventory.table)
+            await self._table_manager.drop_key_table(self._inventory.table)
         shared, taken = self._remainder.objects, self._taken_by_before_drop
         dropped = self._by_kind(
-            [name for name in (*key_table, *state.ours) if name not in taken],
+            [name for name in (*key_table, *state.owned_tables) if name not in taken],
             [each for each in state.created.objects if each not in shared and each not in taken],
         )
         lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
         renamed = self._by_kind(
-            [name for name in state.ours if name in taken], [each for each in state.created.objects if each in taken]
+            [name for name in state.owned_tables if name in taken],
+            [each for each in state.created.objects if each in taken],
         )
         lines += [f"before_drop has renamed or removed {text}" for text in renamed]
         lines += [f"kept {text}" for text in await self._staying(state, kept)]
@@ -111,8 +117,11 @@ class ScenarioDrop:
         objects = list(state.created.objects)
         if self._calls_before_drop(state):
             objects += [each for each, reason in kept.items() if reason.allows(Purpose.BEFORE_DROP)]
-        names = [*state.ours, *(each.reference for each in objects if each.kind in ("table", "materialized view"))]
-        if names and not await self._own.are_empty(names):
+        names = [
+            *state.owned_tables,
+            *(each.reference for each in objects if each.kind in ("table", "materialized view")),
+        ]
+        if names and not await self._table_manager.are_empty(names):
             raise UsageError(
                 f"this load would delete the rows of an earlier load in {self._inventory.names_text(names)}; "
                 "-p dropdata=true allows that, and a copy with other tables needs another name in Scenario(…)"
@@ -127,14 +136,14 @@ class ScenarioDrop:
     async def _plan(self, state: Ownership) -> tuple[Ownership, Kept]:
         """Divide the objects into those to delete (as an ``Ownership``) and those to keep."""
         created, kept = await self._inventory.checked_objects(state)
-        if created.lacks_objects and (created.is_ready or state.ours):
-            kept = await unlisted_objects(self._own, self._inventory.scenario) | kept
+        if created.lacks_objects and (created.is_ready or state.owned_tables):
+            kept = await unlisted_objects(self._table_manager, self._inventory.scenario) | kept
         of_before_run = [each for each in kept if kept[each] is Reason.BEFORE_RUN]
-        views = await self._own.dependent_views(of_before_run, state.ours, created.objects)
+        views = await self._table_manager.dependent_views(of_before_run, state.owned_tables, created.objects)
         created = replace(
             created, objects=(*created.objects, *views)
         )  # like an index, such a view has no data of its own
-        tables = (await self._own.identities(list(created.tables))).values() if kept else ()
+        tables = (await self._table_manager.identities(list(created.tables))).values() if kept else ()
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
@@ -143,41 +152,43 @@ class ScenarioDrop:
     async def _delete(
         self, state: Ownership, kept: Kept, say: Callable[[str], None], *, is_requested: bool
     ) -> tuple[CreatedObjects, Kept]:
-        inventory, own = self._inventory, self._own
+        inventory, manager = self._inventory, self._table_manager
         if not is_requested:
             await self._check_no_rows(state, kept)
             await inventory.write(replace(state.stored or state.created, stage=Stage.NONE))
         if self._calls_before_drop(state):
             rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, say)
             rights.is_trusted = not self._checks_before_drop(state)
-            with guarded(own.guard(rights)):
+            with guarded(manager.guard(rights)):
                 drop_proven = partial(self._drop_after_steps, state, say)
                 await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, say)
         else:
-            await own.drop(state.ours, state.created.objects, say, at_once=True)
-        await own.clear_load_log(inventory.table)
-        existing = {each.reference for each in await own.objects_named_like(list(kept))}
+            await manager.drop(state.owned_tables, state.created.objects, say, at_once=True)
+        await manager.clear_load_log(inventory.table)
+        existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_store.write(kept)
         tables = {name: state.created.tables[name] for name in await self._unnamed_tables(state)}
-        return CreatedObjects(tables, tuple(await own.proven_objects(state.created.objects))), kept
+        return CreatedObjects(tables, tuple(await manager.proven_objects(state.created.objects))), kept
 
     async def _drop_after_steps(self, state: Ownership, say: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
-        own, lasting = self._own, self._own.lasting_identity
-        present = await own.identities(state.ours)
+        manager, lasting = self._table_manager, self._table_manager.lasting_identity
+        present = await manager.identities(state.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
-        objects = await own.proven_objects(state.created.objects)
+        objects = await manager.proven_objects(state.created.objects)
         if self._checks_before_drop(state):
             references = {each.reference for each in objects}
             gone = (each for each in state.created.objects if each.reference not in references)
-            self._taken_by_before_drop = [*set(state.ours).difference(tables), *gone]
-        await own.drop(tables, objects, say, at_once=self._checks_before_drop(state))
+            self._taken_by_before_drop = [*set(state.owned_tables).difference(tables), *gone]
+        await manager.drop(tables, objects, say, at_once=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
         """Return whether the statements of ``before_drop`` can be validated, which needs a list of all owned
         objects."""
-        return self._own.has_objects and self._inventory.workload.needs_load and not state.created.lacks_objects
+        return (
+            self._table_manager.has_objects and self._inventory.workload.needs_load and not state.created.lacks_objects
+        )
 
     def _calls_before_drop(self, state: Ownership) -> bool:
         """Return whether to call ``before_drop``.
@@ -192,20 +203,22 @@ class ScenarioDrop:
 
     async def _key_table(self) -> list[str]:
         table = self._inventory.table
-        return [table] if self._has_keys and await self._own.has_key_table(table) else []
+        return [table] if self._has_keys and await self._table_manager.has_key_table(table) else []
 
     async def _unnamed_tables(self, state: Ownership) -> dict[str, str]:
         """Return the current identities of the loaded tables that ``tables=`` no longer declares."""
-        return await self._own.identities([name for name in state.created.tables if name not in state.present])
+        return await self._table_manager.identities(
+            [name for name in state.created.tables if name not in state.present]
+        )
 
     # -- messages
 
     async def _staying(self, state: Ownership, kept: Kept) -> list[str]:
         """Describe the objects that the drop keeps, with reasons. Indexes and triggers are implied by their table."""
         unnamed = await self._unnamed_tables(state)
-        proven = await self._own.proven(state.created.tables, unnamed)
+        proven = await self._table_manager.proven(state.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._by_kind(proven, [])]
-        parents = {*state.ours, *(each.name for each in (*state.created.objects, *kept))}
+        parents = {*state.owned_tables, *(each.name for each in (*state.created.objects, *kept))}
         for reason in Reason:
             tables = [name for name in unnamed if name not in proven and reason is Reason.REPLACED]
             objects = [each for each in kept if kept[each] is reason and not (each.table and each.table in parents)]
@@ -223,17 +236,17 @@ class ScenarioDrop:
         gone = []
         with suppress(ClusterError):
             present, left = (
-                await self._own.identities(state.ours),
-                await self._own.proven_objects(state.created.objects),
+                await self._table_manager.identities(state.owned_tables),
+                await self._table_manager.proven_objects(state.created.objects),
             )
-            gone += [name for name in state.ours if name not in present]
+            gone += [name for name in state.owned_tables if name not in present]
             gone += [each.name for each in state.created.objects if each not in left]
         if self._calls_before_drop(state) and not self._checks_before_drop(state):
             gone.append("what before_drop removes")
         return gone
 
     def _by_kind(self, tables: Sequence[str], objects: Iterable[DatabaseObject]) -> list[str]:
-        names = {self._own.noun: list(tables)}
+        names = {self._table_manager.noun: list(tables)}
         for each in sorted(objects):
             names.setdefault(each.kind, []).append(each.reference.replace("`", ""))
         return [listed(kind, names[kind]) for kind in names if names[kind]]

@@ -75,7 +75,7 @@ class ScenarioLifecycle(DataLifecycle):
 
     def complete_intent(self, intent: Intent) -> Intent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
-        return replace(intent, is_scenario=True, own_tables=self.tables, transactions=transactions)
+        return replace(intent, is_scenario=True, scenario_tables=self.tables, transactions=transactions)
 
     def check_calls(self, capabilities: Capabilities, intent: Intent) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
@@ -96,31 +96,33 @@ class ScenarioLifecycle(DataLifecycle):
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Open the table. If the database supports scenario tables, wrap its catalog to present them as one table."""
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
-        if table is None or capabilities.own_tables is None:
+        if table is None or capabilities.scenario_tables is None:
             return table
         uses_metadata = table.uses_metadata
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
-        own = capabilities.own_tables(driver)
-        inventory = Inventory(table.catalog, own, table.name, self._workload, uses_metadata=uses_metadata)
+        manager = capabilities.scenario_tables(driver)
+        inventory = Inventory(table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata)
         has_keys = "keys" in capabilities.scenario_calls and not self.tables
         kind = ScenarioKeys if has_keys else ScenarioTables
         table.catalog = kind(inventory, ScenarioDrop(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
-            table.read_log = own.load_log
+            table.read_log = manager.load_log
         return table
 
     async def complete_without_manifest(self, table: Table, config: Config) -> Config:
-        if (own := _own_tables(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
+        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
             return config
-        await self._check_table_option(own, table)
+        await self._check_table_option(catalog, table)
         return await with_found_size(self._config, table.driver)
 
-    async def _check_table_option(self, own: ScenarioTables, table: Table) -> None:
+    async def _check_table_option(self, catalog: ScenarioTables, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
         is_usual = table.name in (self._scenario.properties["table"], *self.tables)
-        if is_usual or not self.tables or not own.own.has_objects or CREATED in table.metadata:
+        if is_usual or not self.tables or not catalog.table_manager.has_objects or CREATED in table.metadata:
             return
-        if all(map(str.isidentifier, table.name.split(".", 1))) and await own.own.identities([table.name]):
+        if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.identities(
+            [table.name]
+        ):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {advice_on_tables(self._scenario)}")
 
@@ -129,21 +131,21 @@ class ScenarioLifecycle(DataLifecycle):
 
         Existing rows are allowed if ``insertstart`` is set, by ``--resume`` or by a user who adds records.
         """
-        if (own := _own_tables(table)) is None:
+        if (catalog := _scenario_catalog(table)) is None:
             return
-        await self._check_table_option(own, table)
+        await self._check_table_option(catalog, table)
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
             found = (await self._state_for_load(table, self._config)).ownership
             is_new_load = not (job.drops or adds_records)
-            if is_new_load and found and found.created.is_ready and found.ours and not await table.is_empty():
+            if is_new_load and found and found.created.is_ready and found.owned_tables and not await table.is_empty():
                 raise UsageError(
-                    f"an earlier load has filled {own.inventory.names_text(found.ours)}; -p dropdata=true starts "
+                    f"an earlier load has filled {catalog.inventory.names_text(found.owned_tables)}; -p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
             if _is_first(job) and not job.drops and found:
-                await check_create_tables(own, found, is_alone=_is_alone(job))
+                await check_create_tables(catalog, found, is_alone=_is_alone(job))
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.manifest is not None:
@@ -153,10 +155,10 @@ class ScenarioLifecycle(DataLifecycle):
 
     async def _state_for_load(self, table: Table, config: Config) -> TableState:
         """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
-        own, state = _own_tables(table), await state_of(table, config)
-        if own is not None and state.ownership is not None and state.ownership.foreign:
+        catalog, state = _scenario_catalog(table), await state_of(table, config)
+        if catalog is not None and state.ownership is not None and state.ownership.foreign:
             consequence = "so nothing is loaded; use another database, or run without a load"
-            raise await own.inventory.refusal(state.ownership, consequence)
+            raise await catalog.inventory.refusal(state.ownership, consequence)
         return state
 
     async def create_table(self, table: Table) -> None:
@@ -166,19 +168,19 @@ class ScenarioLifecycle(DataLifecycle):
 
     async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         """Create the scenario's schema on the first load generator. The others wait for the tables."""
-        schema, own = partial(self._workload.create_schema, driver, say), _own_tables(table)
-        if isinstance(own, ScenarioKeys) and self._workload.loads_keys:
-            await own.own.create_key_table(self._workload.table)
+        schema, catalog = partial(self._workload.create_schema, driver, say), _scenario_catalog(table)
+        if isinstance(catalog, ScenarioKeys) and self._workload.loads_keys:
+            await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
         has_own_objects = self.tables or self.has_schema or self._scenario._resets  # noqa: SLF001  ours
-        if own is None or not has_own_objects:
+        if catalog is None or not has_own_objects:
             if _is_first(job):
                 await schema()
         elif _is_first(job):
-            await create_tables(own, schema, say, is_alone=_is_alone(job))
+            await create_tables(catalog, schema, say, is_alone=_is_alone(job))
         else:
-            await wait_until_created(own.inventory, say)
+            await wait_until_created(catalog.inventory, say)
 
     def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
         if self.ordered_load is not None:
@@ -188,41 +190,46 @@ class ScenarioLifecycle(DataLifecycle):
     async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
         if not self._config.has_after_load:
             return
-        if (own := _own_tables(table)) is None:
+        if (catalog := _scenario_catalog(table)) is None:
             await call_after_load(self._config, driver, say)
             return
         is_retry = self._after_load_guard is not None
-        async with altering(own.inventory, Purpose.AFTER_LOAD, say, is_retry=is_retry) as self._after_load_guard:
+        async with altering(catalog.inventory, Purpose.AFTER_LOAD, say, is_retry=is_retry) as self._after_load_guard:
             await call_after_load(self._config, driver, say)
 
     def can_retry_finish(self) -> bool:
         return self._after_load_guard is None or self._after_load_guard.is_repeatable
 
     async def analyze(self, table: Table, say: Callable[[str], None]) -> None:
-        if (own := _own_tables(table)) is not None and self.tables:
-            await own.own.analyze(self.tables, self._config.integer("threadcount"), say)
+        if (catalog := _scenario_catalog(table)) is not None and self.tables:
+            await catalog.table_manager.analyze(self.tables, self._config.integer("threadcount"), say)
         else:
             await super().analyze(table, say)
 
     async def check_resume(self, table: Table, config: Config) -> None:
         check_same_steps(table, self._config)
         state = await self._state_for_load(table, config)
-        if state.condition is Condition.LOST and state.ownership and state.ownership.ours and state.ownership.missing:
+        if (
+            state.condition is Condition.LOST
+            and state.ownership
+            and state.ownership.owned_tables
+            and state.ownership.missing
+        ):
             raise UsageError(f"--resume: {state.reason}")
 
-    async def proven_rest(self, table: Table, own: Part, start: int) -> Rest:
-        return await rest_of_scenario(table, self._config, own, start)
+    async def proven_rest(self, table: Table, part: Part, start: int) -> Rest:
+        return await rest_of_scenario(table, self._config, part, start)
 
     async def begin_run(
         self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
     ) -> None:
-        shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
-        if own is not None and shard.index == 0 and not self._workload.needs_load:
+        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
+        if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
-                await own.inventory.watch_absent_tables()
+                await catalog.inventory.watch_absent_tables()
         created = None if table is None else CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
-        if own is not None and created is not None and created.mistaken and not created.lacks_objects:
-            await check_operations(own.inventory, say)
+        if catalog is not None and created is not None and created.mistaken and not created.lacks_objects:
+            await check_operations(catalog.inventory, say)
         if table is not None and self.tables and created is not None and not (resets or table.is_cached):
             await record_run_start(table)
         if resets:
@@ -232,7 +239,7 @@ class ScenarioLifecycle(DataLifecycle):
         self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
     ) -> None:
         """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
-        shard, own, resets = job.settings.shard, _own_tables(table), self._scenario._resets  # noqa: SLF001
+        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None
@@ -241,7 +248,7 @@ class ScenarioLifecycle(DataLifecycle):
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
                 await self._check_reset(table, resets[0].name)
-            async with nullcontext() if own is None else altering(own.inventory, Purpose.BEFORE_RUN, say):
+            async with nullcontext() if catalog is None else altering(catalog.inventory, Purpose.BEFORE_RUN, say):
                 for step in resets:
                     say(f"before the run: {step.name} …")
                     result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
@@ -252,9 +259,9 @@ class ScenarioLifecycle(DataLifecycle):
 
     async def _check_reset(self, table: Table, name: str) -> None:
         """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
-        own, ownership = _own_tables(table), (await state_of(table, self._config)).ownership
-        if own is not None and ownership is not None and ownership.foreign:
-            reason = await own.inventory.why_foreign(ownership)
+        catalog, ownership = _scenario_catalog(table), (await state_of(table, self._config)).ownership
+        if catalog is not None and ownership is not None and ownership.foreign:
+            reason = await catalog.inventory.why_foreign(ownership)
             raise UsageError(
                 f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
@@ -262,11 +269,11 @@ class ScenarioLifecycle(DataLifecycle):
     async def end_writes(self, table: Table) -> None:
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
-                if (own := _own_tables(table)) is not None and CREATED not in table.metadata:
-                    await own.inventory.restore_created_objects()
-                    await own.inventory.claim_appeared()
-                if own is not None and self.tables and self._config.is_of_load and not table.is_lost:
-                    await record_load_end(table, own.inventory)
+                if (catalog := _scenario_catalog(table)) is not None and CREATED not in table.metadata:
+                    await catalog.inventory.restore_created_objects()
+                    await catalog.inventory.claim_appeared()
+                if catalog is not None and self.tables and self._config.is_of_load and not table.is_lost:
+                    await record_load_end(table, catalog.inventory)
                 await record_run_end(table)
                 if table.is_lost and MANIFEST_ENTRY in table.known:
                     await _record_table_loss(table)
@@ -274,15 +281,19 @@ class ScenarioLifecycle(DataLifecycle):
                     await self._workload.compact_log()
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
-        if _own_tables(table) is not None and not is_empty:
+        if _scenario_catalog(table) is not None and not is_empty:
             return "no load of this scenario is known"
         if self.tables:
             return "this scenario's tables are empty or missing"
         return super().not_loaded_text(table, is_empty=is_empty)
 
     async def loaded_tables_text(self, table: Table) -> str:
-        own, found = _own_tables(table), (await self._state_for_load(table, self._config)).ownership
-        return own.inventory.names_text(found.ours) if own is not None and found is not None and found.ours else ""
+        catalog, found = _scenario_catalog(table), (await self._state_for_load(table, self._config)).ownership
+        return (
+            catalog.inventory.names_text(found.owned_tables)
+            if catalog is not None and found is not None and found.owned_tables
+            else ""
+        )
 
     def schema_changes(self, table: Table) -> str:
         created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
@@ -294,20 +305,26 @@ class ScenarioLifecycle(DataLifecycle):
         )
 
     async def has_loaded_unnamed(self, table: Table) -> bool:
-        if (own := _own_tables(table)) is None or self.tables or await own.own.has_key_table(table.name):
+        if (
+            (catalog := _scenario_catalog(table)) is None
+            or self.tables
+            or await catalog.table_manager.has_key_table(table.name)
+        ):
             return False
-        created = (await own.inventory.ownership()).created
-        return created.is_ready and (bool(created.objects) or created.lacks_objects) and own.own.has_objects
+        created = (await catalog.inventory.ownership()).created
+        return (
+            created.is_ready and (bool(created.objects) or created.lacks_objects) and catalog.table_manager.has_objects
+        )
 
     async def drop_prompt(self, table: Table) -> str:
-        own = _own_tables(table)
-        return "" if own is None else await own.dropper.confirmation_prompt()
+        catalog = _scenario_catalog(table)
+        return "" if catalog is None else await catalog.dropper.confirmation_prompt()
 
     def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
         return key_pattern(self._config, of_load=of_load)
 
     def drops_recorded_objects(self, table: Table) -> bool:
-        return _own_tables(table) is not None
+        return _scenario_catalog(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
         """Call ``before_drop`` and delete the data. For scenario tables, the catalog does both, as it tracks
@@ -317,11 +334,11 @@ class ScenarioLifecycle(DataLifecycle):
         async def delete_data() -> None:
             lines.extend(await table.catalog.drop(table.name, selection))
 
-        if _own_tables(table) is None and await self._has_written(table):
+        if _scenario_catalog(table) is None and await self._has_written(table):
             await drop_with_steps(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
-        if _own_tables(table) is not None and not table.uses_metadata:
+        if _scenario_catalog(table) is not None and not table.uses_metadata:
             await table.catalog.forget(table.name)
         return lines
 
@@ -343,7 +360,7 @@ async def _record_table_loss(table: Table) -> None:
         await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known[MANIFEST_ENTRY])
 
 
-def _own_tables(table: Table | None) -> ScenarioTables | None:
+def _scenario_catalog(table: Table | None) -> ScenarioTables | None:
     """Return the catalog of the scenario's tables, or ``None`` on a pure key-value store such as TiKV."""
     return table.catalog if table is not None and isinstance(table.catalog, ScenarioTables) else None
 

@@ -51,7 +51,7 @@ async def _keeps_tables(tables: ScenarioTables, state: Ownership, *, is_alone: b
 
     A sole load generator recreates empty tables, because the schema may have changed.
     """
-    if not state.created.is_ready or not state.ours or state.missing:
+    if not state.created.is_ready or not state.owned_tables or state.missing:
         return False
     return not (is_alone and await tables.is_empty(tables.inventory.table))
 
@@ -84,7 +84,7 @@ async def create_tables(
         await inventory.write(replace(entry, stage=Stage.BEGUN))
     else:
         entry, kept = await inventory.checked_objects(state)
-    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, created=entry, ours=()), kept, say)
+    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, created=entry, owned_tables=()), kept, say)
     async with call.running():
         await schema()
         await call.check_load_steps()
@@ -126,8 +126,11 @@ async def altering(inventory: Inventory, purpose: Purpose, say: Say, *, is_retry
 
 async def _mistaken_by_source(inventory: Inventory, state: Ownership, entry: CreatedObjects, kept: Kept) -> set[str]:
     """Return the user's tables that the schema's source would try to create, for a schema edited after the load."""
-    created = (await inventory.own.definitions_in(texts_of(inventory.scenario.schema_steps.values()))).created
-    known = {*(state.present[name] for name in state.ours), *(each.identity for each in (*entry.objects, *kept))}
+    created = (await inventory.table_manager.definitions_in(texts_of(inventory.scenario.schema_steps.values()))).created
+    known = {
+        *(state.present[name] for name in state.owned_tables),
+        *(each.identity for each in (*entry.objects, *kept)),
+    }
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
 
 
@@ -135,7 +138,7 @@ async def check_operations(inventory: Inventory, say: Say) -> None:
     """Raise ``UsageError`` if the operations delete rows of a user's table that the schema has tried to create."""
     state, workload = await inventory.ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
-    guard = inventory.own.guard(inventory.rights(Purpose.BEFORE_RUN, state, {}, say))
+    guard = inventory.table_manager.guard(inventory.rights(Purpose.BEFORE_RUN, state, {}, say))
     if reason := await guard.find_mistaken_write(texts_of(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_ADVICE_TO_INSIST}", 600))
 
@@ -160,7 +163,12 @@ class _GuardedCall:
     def __init__(
         self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say, *, is_retry: bool = False
     ) -> None:
-        self._inventory, self._own, self._before, self._kept = inventory, inventory.own, before, kept
+        self._inventory, self._table_manager, self._before, self._kept = (
+            inventory,
+            inventory.table_manager,
+            before,
+            kept,
+        )
         self._entry = entry = before.created
         self._planned: Kept = {}
         self.missing: Sequence[str] = ()
@@ -176,7 +184,7 @@ class _GuardedCall:
             rights.save_ddl_checksums = lambda: inventory.write(self._with_sent(self._entry))
             if is_retry or inventory.workload.config.continues_load():
                 rights.sent_before = entry.sent
-        self._guard = self._own.guard(rights)
+        self._guard = self._table_manager.guard(rights)
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[Guard]:
@@ -204,11 +212,11 @@ class _GuardedCall:
     async def _prepare_for_kill(self) -> None:
         """Store object identities that survive a table rebuild, in case the command is killed before recording new
         ones."""
-        before, lasting = self._before, self._own.lasting_identity
+        before, lasting = self._before, self._table_manager.lasting_identity
         await self._inventory.kept_store.write(self._kept)
         self._entry = replace(
             before.created,
-            tables={**before.created.tables, **{name: lasting(before.present[name]) for name in before.ours}},
+            tables={**before.created.tables, **{name: lasting(before.present[name]) for name in before.owned_tables}},
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created.objects),
         )
         if self._rights.purpose is not Purpose.SCHEMA and before.has_metadata and self._entry != before.stored:
@@ -250,7 +258,7 @@ class _GuardedCall:
     async def _with_created_tables(
         self, entry: CreatedObjects, names: Sequence[str], *, has_failed: bool
     ) -> CreatedObjects:
-        created = await self._own.claim(names)
+        created = await self._table_manager.claim(names)
         self.missing = [name for name in self._inventory.names if name not in created]
         entry = replace(entry, tables={**entry.tables, **created}, mistaken=frozenset(self._rights.mistaken))
         if not has_failed and not self.missing:
@@ -260,15 +268,15 @@ class _GuardedCall:
         return entry
 
     async def _with_altered_tables(self, entry: CreatedObjects, names: Sequence[str]) -> CreatedObjects:
-        own, before = self._own, self._before
-        self._inventory.absent -= (await own.identities(sorted(self._inventory.absent))).keys() - set(names)
+        manager, before = self._table_manager, self._before
+        self._inventory.absent -= (await manager.identities(sorted(self._inventory.absent))).keys() - set(names)
         owned = entry.tables.keys() - before.foreign
-        present = await own.identities([name for name in names if name in owned])
-        same = await own.proven(entry.tables, present)
-        present |= await own.claim([name for name in present if name not in same])
+        present = await manager.identities([name for name in names if name in owned])
+        same = await manager.proven(entry.tables, present)
+        present |= await manager.claim([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
-            entry, tables={**entry.tables, **{name: before.present[name] for name in before.ours}, **present}
+            entry, tables={**entry.tables, **{name: before.present[name] for name in before.owned_tables}, **present}
         )
 
     def _kept_after(self, holdings: Holdings) -> Kept:

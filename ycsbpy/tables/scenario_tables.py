@@ -24,7 +24,7 @@ class ScenarioTables(Catalog):
 
     def __init__(self, inventory: Inventory, dropper: ScenarioDrop) -> None:
         self.inventory, self.dropper = inventory, dropper
-        self._catalog, self.own, self.names = inventory.catalog, inventory.own, inventory.names
+        self._catalog, self.table_manager, self.names = inventory.catalog, inventory.table_manager, inventory.names
 
     async def notes(self, table: str) -> dict[str, str]:
         if table == self.inventory.table:
@@ -43,7 +43,7 @@ class ScenarioTables(Catalog):
 
     async def is_empty(self, table: str) -> bool:
         """Return whether all of the scenario's tables are empty. False if it declares none, as its data are unknown."""
-        return bool(self.names) and await self.own.are_empty(self.names)
+        return bool(self.names) and await self.table_manager.are_empty(self.names)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         return await self.dropper.drop(selection)
@@ -54,10 +54,10 @@ class ScenarioKeys(ScenarioTables):
 
     async def is_empty(self, table: str) -> bool:
         """Return whether the scenario has no data. A load that created no key-value table has written elsewhere."""
-        if await self.own.has_key_table(table):
+        if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)
         return self.inventory.uses_metadata and MANIFEST_ENTRY not in await self.notes(table)
 
     async def analyze(self, table: str) -> None:
-        if await self.own.has_key_table(table):
+        if await self.table_manager.has_key_table(table):
             await self._catalog.analyze(table)

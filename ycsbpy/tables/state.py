@@ -106,7 +106,7 @@ async def _loss_of_tables(
     if not ownership.created.is_ready:
         return (
             _lost(table, "the last load has not finished its schema, or has lost its tables")
-            if ownership.ours
+            if ownership.owned_tables
             else None
         )
     if ownership.missing:

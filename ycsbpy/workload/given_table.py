@@ -31,7 +31,7 @@ _GIVEN = "_ycsbpy_given_table"
 class _Loan:
     """The original table of a user's workload object, and the number of API calls that are using the object."""
 
-    own_table: str
+    original_table: str
     calls: int = 0
 
 
@@ -56,7 +56,7 @@ def borrowed_workload(workload: Workload, config: Config) -> Iterator[None]:
     Raises ``UsageError`` if a concurrent call is using the object with another table.
     """
     loan = _loans.get(id(workload)) or _Loan(workload.table)
-    table = _table_for(loan.own_table, config)
+    table = _table_for(loan.original_table, config)
     if table != workload.table and not _has_read_only_table(workload):
         if loan.calls:
             in_use = f"this {type(workload).__name__} runs on the table {printable(workload.table)} now"
@@ -71,7 +71,7 @@ def borrowed_workload(workload: Workload, config: Config) -> Iterator[None]:
         if not loan.calls:
             del _loans[id(workload)]
             if vars(workload).pop(_GIVEN, None) is not None:
-                object.__setattr__(workload, "table", loan.own_table)
+                object.__setattr__(workload, "table", loan.original_table)
 
 
 def keep_given_table(original: Workload, copy: Workload) -> Workload:
@@ -111,10 +111,10 @@ def _is_explicit(config: Config) -> bool:
     return config.rank("table") >= Rank.OPTION
 
 
-def _table_for(own_table: str, config: Config) -> str:
-    if _is_explicit(config) or own_table == Workload.table:
+def _table_for(original_table: str, config: Config) -> str:
+    if _is_explicit(config) or original_table == Workload.table:
         return config.text("table")
-    return own_table
+    return original_table
 
 
 def _reads_property(kind: type[Workload], table: str, config: Config, seed: int) -> bool:

@@ -56,7 +56,7 @@ class InsertResults:
     def follow(self, source: OperationSource, numbering: Numbering) -> None:
         """Switch to a new operation source, keeping the insert results of the current one."""
         self.update()
-        self._of_other_sources = (self.own_gaps() | self._in_flight()).merge_down_to(MAX_GAPS)
+        self._of_other_sources = (self.current_job_gaps() | self._in_flight()).merge_down_to(MAX_GAPS)
         self.earlier = self.without_rewritten(self.earlier)
         self._start(source, numbering)
 
@@ -94,14 +94,14 @@ class InsertResults:
         """Remove from older gaps the records that the current source has tried to insert again."""
         return gaps.without(self._covered)
 
-    def own_gaps(self) -> Gaps:
+    def current_job_gaps(self) -> Gaps:
         """Return the records whose inserts in this job ended unacknowledged, as of the last ``update``."""
         return self.without_rewritten(self._of_other_sources) | self._failed
 
     def all_gaps(self) -> Gaps:
         """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
         self.update()
-        return self.without_rewritten(self.earlier) | self.own_gaps() | self._in_flight()
+        return self.without_rewritten(self.earlier) | self.current_job_gaps() | self._in_flight()
 
     def _in_flight(self) -> Gaps:
         records = self.source.records_of_inserts(self.settled, self.source.inserted)

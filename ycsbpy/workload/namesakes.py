@@ -48,11 +48,11 @@ _MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"fro
 def hide_name_collisions(workload: Workload) -> Workload:
     """Return the workload, wrapped in a proxy if any of its attributes accidentally share a name with a ``Workload``
     member."""
-    if _is_ours(type(workload)):
+    if _is_defined_by_ycsbpy(type(workload)):
         return workload
-    own = {name for name in _MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
-    usable = {name for name in own if name in _FIRST or _is_valid_override(workload, name)}
-    if usable == own:
+    overridden = {name for name in _MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
+    usable = {name for name in overridden if name in _FIRST or _is_valid_override(workload, name)}
+    if usable == overridden:
         return workload
     passed_on = {name: _passed_on(workload, name) for name in usable}
     stand_in: Workload = type(type(workload).__name__, (Workload,), {**passed_on, "__module__": __name__})()
@@ -73,13 +73,13 @@ def _is_valid_override(workload: Workload, name: str) -> bool:
     if not has_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
-    if name not in _METHOD_RETURN_TYPES or _is_ours(method):
+    if name not in _METHOD_RETURN_TYPES or _is_defined_by_ycsbpy(method):
         return True
     arguments, kind = _METHOD_RETURN_TYPES[name]
     return isinstance(method(*arguments), kind)
 
 
-def _is_ours(defined: object) -> bool:
+def _is_defined_by_ycsbpy(defined: object) -> bool:
     return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
 
 

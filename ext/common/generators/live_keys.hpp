@@ -82,7 +82,7 @@ class LiveKeys {
     /// Report the result of the insert of `record`. Ignores records that this run did not insert.
     void acknowledge(std::uint64_t record, bool ok) {
         if (record >= _firstinsert) {
-            _inserts.settle(_numbers.own(record - _firstinsert), ok);
+            _inserts.settle(_numbers.local(record - _firstinsert), ok);
         }
     }
 

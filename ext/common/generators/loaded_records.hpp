@@ -18,13 +18,13 @@ class LoadedRecords {
 
     /// Report the result of the insert of record `number`, counted from the first record of the whole load.
     void acknowledge(std::uint64_t number, bool ok) {
-        const std::uint64_t own = (number / _batch - _shard) / _shards * _batch + number % _batch;
+        const std::uint64_t local = (number / _batch - _shard) / _shards * _batch + number % _batch;
         if (!ok) {
             std::uint64_t first = _first_failed.load(std::memory_order_relaxed);
-            while (own < first && !_first_failed.compare_exchange_weak(first, own)) {
+            while (local < first && !_first_failed.compare_exchange_weak(first, local)) {
             }
         }
-        _written.settle(own, ok);
+        _written.settle(local, ok);
     }
 
     /// The number of records written, up to the first failed or pending insert.

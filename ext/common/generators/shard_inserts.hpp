@@ -35,30 +35,31 @@ class ShardInserts {
           _run(spec.seed, Domain::run) {}
 
     /// Convert a shard-local insert number to the global number across all shards.
-    [[nodiscard]] std::uint64_t overall(std::uint64_t own) {
+    [[nodiscard]] std::uint64_t overall(std::uint64_t local) {
         if (_shards == 1) [[likely]] {
-            return own;
+            return local;
         }
-        if (own >= _counted.load(std::memory_order_acquire)) {
-            count_until(own);
+        if (local >= _counted.load(std::memory_order_acquire)) {
+            count_until(local);
         }
-        const Block& block = at(last_block([own](const Block& each) { return each.own <= own; }));
-        return block.overall + (own - block.own);
+        const Block& block = at(last_block([local](const Block& each) { return each.local <= local; }));
+        return block.overall + (local - block.local);
     }
 
-    /// How many of this shard's inserts from `own` on are known to have consecutive numbers. Call `overall(own)` first.
-    [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t own) {
+    /// How many of this shard's inserts from `local` on are known to have consecutive numbers. Call `overall(own)`
+    /// first.
+    [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
         }
         const std::lock_guard lock(_mutex);
-        const std::size_t next = last_block([own](const Block& each) { return each.own <= own; }) + 1;
-        return (next == _blocks.load() ? _counted.load() : at(next).own) - own;
+        const std::size_t next = last_block([local](const Block& each) { return each.local <= local; }) + 1;
+        return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
     }
 
     /// Convert a global insert number to the shard-local one. Returns `kOther` if another shard inserts this record, or
     /// if it was not counted yet.
-    [[nodiscard]] std::uint64_t own(std::uint64_t overall) const noexcept {
+    [[nodiscard]] std::uint64_t local(std::uint64_t overall) const noexcept {
         if (_shards == 1) [[likely]] {
             return overall;
         }
@@ -67,15 +68,15 @@ class ShardInserts {
             return kOther;
         }
         const std::size_t index = last_block([overall](const Block& each) { return each.overall <= overall; });
-        const std::uint64_t own = at(index).own + (overall - at(index).overall);
+        const std::uint64_t local = at(index).local + (overall - at(index).overall);
         const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
-        return own < (is_last ? counted : at(index + 1).own) ? own : kOther;
+        return local < (is_last ? counted : at(index + 1).local) ? local : kOther;
     }
 
   private:
     /// The first insert of this shard in a block of operations. Blocks without such an insert are left out.
     struct Block {
-        std::uint64_t own;
+        std::uint64_t local;
         std::uint64_t overall;
     };
 
@@ -83,10 +84,10 @@ class ShardInserts {
     /// blocks in the first chunk; each further chunk has twice as many
     static constexpr std::size_t kFirstChunk = 64;
 
-    /// Count the inserts of further blocks until they include the shard-local insert `own`.
-    void count_until(std::uint64_t own) {
+    /// Count the inserts of further blocks until they include the shard-local insert `local`.
+    void count_until(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
-        while (_counted.load(std::memory_order_relaxed) <= own) {
+        while (_counted.load(std::memory_order_relaxed) <= local) {
             count_block();
         }
     }
@@ -98,34 +99,34 @@ class ShardInserts {
             end = std::min(end, operations);  // so that a complete run leaves no number out
         }
         std::uint64_t before = 0;  // inserts of the shards before this one
-        std::uint64_t own = 0;
+        std::uint64_t local = 0;
         std::uint64_t all = 0;
         std::uint64_t shard = _next % _shards;
         bool inserts = false;
         for (std::uint64_t next = _next; next < end; ++next) {
             inserts = _inserts.has(_run.stream(next * _batch).next());
             before += inserts & (shard < _shard);
-            own += inserts & (shard == _shard);
+            local += inserts & (shard == _shard);
             all += inserts;
             shard = shard + 1 == _shards ? 0 : shard + 1;
         }
         _next = end;
         before *= _batch;
-        own *= _batch;
+        local *= _batch;
         all *= _batch;
         if (inserts && end == operations) {  // the last operation can have fewer rows
             const std::uint64_t last = (end - 1) % _shards;
             const std::uint64_t missing = operations * _batch - _rows;
             before -= last < _shard ? missing : 0;
-            own -= last == _shard ? missing : 0;
+            local -= last == _shard ? missing : 0;
             all -= missing;
         }
         const std::uint64_t counted = _counted.load(std::memory_order_relaxed);
-        if (own != 0) {
+        if (local != 0) {
             append({counted, _overall + before});
         }
         _overall += all;
-        _counted.store(counted + own, std::memory_order_release);
+        _counted.store(counted + local, std::memory_order_release);
     }
 
     // The blocks are in chunks that never move, so that other threads can read them while blocks are added.

@@ -443,7 +443,7 @@ class Connection : public ConnectionCore {
             if (state != StreamState::idle && next(state, StreamInput::receive_headers)) {
                 return accept_late();
             }
-            if (state != StreamState::idle || _role == Role::client || _streams.is_ours(_block_stream)) {
+            if (state != StreamState::idle || _role == Role::client || _streams.is_locally_initiated(_block_stream)) {
                 return violate(_block_stream, state);
             }
             slot = accept();
@@ -622,7 +622,7 @@ class Connection : public ConnectionCore {
         _handler.on_goaway(last, code, as_text(payload.subspan(8)));
         for (std::uint32_t slot = 0; slot < _streams.slots() && alive(); ++slot) {
             const Stream& stream = _streams.at(slot);
-            if (stream.id > last && _streams.is_ours(stream.id)) {
+            if (stream.id > last && _streams.is_locally_initiated(stream.id)) {
                 const StreamRef ref = stream.ref();
                 forget_reset(slot);
                 tell_closed(ref, Closed{ClosedBy::goaway, code, "", true});

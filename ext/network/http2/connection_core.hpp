@@ -54,7 +54,7 @@ class ConnectionCore {
     /// Whether `open` would succeed now. Permanently false after GOAWAY in either direction, an error, or 2^30 streams.
     [[nodiscard]] bool can_open() const noexcept {
         return _phase != Phase::closed && !_goaway_sent && !_goaway_received && _role == Role::client &&
-               _streams.next_own() <= kMaxStreamId && _streams.size() < _peer.max_concurrent_streams;
+               _streams.next_local_id() <= kMaxStreamId && _streams.size() < _peer.max_concurrent_streams;
     }
 
     /// Open a stream and send a request header. Returns the stream id, or 0 if `can_open()` is false.
@@ -62,7 +62,7 @@ class ConnectionCore {
         if (!can_open()) {
             return 0;
         }
-        const std::uint32_t id = _streams.next_own();
+        const std::uint32_t id = _streams.next_local_id();
         Stream& stream = _streams.at(add_stream(id));
         stream.state = *next(stream.state, StreamInput::send_headers);
         stream.context = context;
@@ -272,7 +272,7 @@ class ConnectionCore {
         if (_role == Role::client) {
             _sender.control().append(as_bytes(kPreface));
         }
-        const OwnSettings own(_config, _role);
+        const LocalSettings own(_config, _role);
         std::byte* const out = write_frame(FrameType::settings, 0, 0, static_cast<std::uint32_t>(own.size));
         std::copy_n(own.bytes.begin(), own.size, out);
         if (_config.connection_window > kDefaultWindow) {

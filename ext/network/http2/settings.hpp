@@ -108,7 +108,7 @@ struct Config {
 }
 
 /// The payload of this side's SETTINGS frame. Values equal to the initial values in the RFC are omitted.
-struct OwnSettings {
+struct LocalSettings {
     std::array<std::byte, 6 * kSettingSize> bytes{};
     std::size_t size = 0;
 
@@ -117,7 +117,7 @@ struct OwnSettings {
         size += kSettingSize;
     }
 
-    constexpr OwnSettings(const Config& config, Role role) noexcept {
+    constexpr LocalSettings(const Config& config, Role role) noexcept {
         if (role == Role::client) {
             add(setting::kEnablePush, 0);
         } else {

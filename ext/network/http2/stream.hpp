@@ -91,17 +91,19 @@ class StreamTable {
         return kNone;
     }
 
-    [[nodiscard]] bool is_ours(std::uint32_t id) const noexcept { return (id % 2 == 1) == (_role == Role::client); }
+    [[nodiscard]] bool is_locally_initiated(std::uint32_t id) const noexcept {
+        return (id % 2 == 1) == (_role == Role::client);
+    }
 
     /// The id of the next stream that this side opens; above `kMaxStreamId` if no ids are left.
-    [[nodiscard]] std::uint32_t next_own() const noexcept {
-        return _last_own == 0 ? (_role == Role::client ? 1 : 2) : _last_own + 2;
+    [[nodiscard]] std::uint32_t next_local_id() const noexcept {
+        return _last_local_id == 0 ? (_role == Role::client ? 1 : 2) : _last_local_id + 2;
     }
     [[nodiscard]] std::uint32_t last_peer() const noexcept { return _last_peer; }
 
     /// The state of a stream that is not in the table.
     [[nodiscard]] StreamState absent_state(std::uint32_t id) const noexcept {
-        if (id > (is_ours(id) ? _last_own : _last_peer)) {
+        if (id > (is_locally_initiated(id) ? _last_local_id : _last_peer)) {
             return StreamState::idle;
         }
         if (_resets_by_us.contains(id)) {
@@ -112,7 +114,7 @@ class StreamTable {
 
     /// Add a stream and return its slot. Its id must be higher than all previous ids of the same side.
     [[nodiscard]] std::uint32_t add(std::uint32_t id) {
-        (is_ours(id) ? _last_own : _last_peer) = id;
+        (is_locally_initiated(id) ? _last_local_id : _last_peer) = id;
         if (2 * (_size + 1) > _buckets.size()) {
             grow();
         }
@@ -194,7 +196,7 @@ class StreamTable {
 
     Role _role;
     std::size_t _size = 0;
-    std::uint32_t _last_own = 0;
+    std::uint32_t _last_local_id = 0;
     std::uint32_t _last_peer = 0;
     std::vector<Stream> _slots;
     std::vector<std::uint32_t> _free;

@@ -82,7 +82,7 @@ class TlsContext {
             check(X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get()) == 1, "tikv.ca");
         }
         if (!files.cert.empty()) {
-            use_own(files);
+            use_client_certificate(files);
         }
     }
 
@@ -118,7 +118,7 @@ class TlsContext {
         return all;
     }
 
-    void use_own(const TlsFiles& files) {
+    void use_client_certificate(const TlsFiles& files) {
         auto chain = certificates(files.cert);
         check(!chain.empty() && SSL_CTX_use_certificate(_context.get(), chain.front().get()) == 1, "tikv.cert");
         for (std::size_t i = 1; i < chain.size(); ++i) {

@@ -21,10 +21,10 @@
 
 namespace ycsbpy::mysql {
 
-class OwnStatements final : public sql::StatementCodec {
+class ScenarioStatementCodec final : public sql::StatementCodec {
   public:
     /// With `max_prepared` 0, each statement is sent as text, with its values as literals.
-    explicit OwnStatements(std::size_t max_prepared) : _prepared(max_prepared) {}
+    explicit ScenarioStatementCodec(std::size_t max_prepared) : _prepared(max_prepared) {}
 
     void send(std::uint64_t id, std::string_view text) override {
         reply.clear();

@@ -21,10 +21,11 @@
 
 namespace ycsbpy::postgres {
 
-class OwnStatements final : public sql::StatementCodec {
+class ScenarioStatementCodec final : public sql::StatementCodec {
   public:
     /// `prefix` starts each statement name. If `max_prepared` is 0, the SQL text is sent with every call.
-    OwnStatements(std::string prefix, std::size_t max_prepared) : _prefix(std::move(prefix)), _prepared(max_prepared) {}
+    ScenarioStatementCodec(std::string prefix, std::size_t max_prepared)
+        : _prefix(std::move(prefix)), _prepared(max_prepared) {}
 
     /// Write the request for a statement. `id` 0 selects a simple query, whose only parameter, if any, is COPY data.
     void send(std::uint64_t id, std::string_view text) override {

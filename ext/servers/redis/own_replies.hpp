@@ -15,7 +15,7 @@
 namespace ycsbpy::redis {
 
 /// An incremental RESP2 parser. It must not be used after it has thrown.
-class OwnReplies {
+class ScenarioReplyParser {
   public:
     static constexpr std::size_t kDeepest = 64;
     /// The approximate memory overhead of one value in Python.

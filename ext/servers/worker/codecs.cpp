@@ -24,12 +24,12 @@ std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
     }
     if (name == "mysql statements") {
         return std::make_unique<sql::SingleStatements>(context, [](const Words&, std::size_t max_prepared) {
-            return std::make_unique<mysql::OwnStatements>(max_prepared);
+            return std::make_unique<mysql::ScenarioStatementCodec>(max_prepared);
         });
     }
     if (name == "postgres statements") {
         return std::make_unique<sql::SingleStatements>(context, [](const Words& login, std::size_t max_prepared) {
-            return std::make_unique<postgres::OwnStatements>(login.at(0), max_prepared);
+            return std::make_unique<postgres::ScenarioStatementCodec>(login.at(0), max_prepared);
         });
     }
     if (name == "redis") {

@@ -30,12 +30,12 @@ class StoreCounts {
 
     /// Add the counts to `all`, and start from zero.
     void move_to(StoreCounts& all) {
-        for (auto& [store_id, own] : _stores) {
-            if (own.service.total() != 0 || own.failed != 0) {
+        for (auto& [store_id, local] : _stores) {
+            if (local.service.total() != 0 || local.failed != 0) {
                 StoreTimes& sum = all.of(store_id);
-                sum.service.add(own.service);
-                own.service.clear();
-                sum.failed += std::exchange(own.failed, 0);
+                sum.service.add(local.service);
+                local.service.clear();
+                sum.failed += std::exchange(local.failed, 0);
             }
         }
     }

@@ -93,13 +93,13 @@ class Wire:
 
     async def _connect(self, family: int, socket_address: Any) -> None:
         self.close()
-        with socket.socket(family, socket.SOCK_STREAM) as own:
-            own.setblocking(False)
-            enable_keepalive(own)
+        with socket.socket(family, socket.SOCK_STREAM) as sock:
+            sock.setblocking(False)
+            enable_keepalive(sock)
             if family != socket.AF_UNIX:
-                own.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            await asyncio.get_running_loop().sock_connect(own, socket_address)
-            self._fd = own.detach()
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await asyncio.get_running_loop().sock_connect(sock, socket_address)
+            self._fd = sock.detach()
         self.native = engine.Wire(self._fd)
 
     async def _wait_until_ready(self, *, to_write: bool) -> None:

@@ -77,7 +77,9 @@ class MongoDriver(Driver):
         watcher=lambda driver: ServerWatcher(driver.reading, driver.ping),
         native=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_calls=frozenset({"command"}),
-        own_tables=lambda driver: MongoTables(driver.catalog(), driver.databases.home_of(driver.config.text("table"))),
+        scenario_tables=lambda driver: MongoTables(
+            driver.catalog(), driver.databases.home_of(driver.config.text("table"))
+        ),
     )
 
     def __init__(self, config: Config) -> None:
@@ -96,7 +98,7 @@ class MongoDriver(Driver):
         self._calls = Calls(config.number("mongodb.timeout"), refusal)
         self._fields = Fields(config)
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
-        self._own_tables: Sequence[str] = ()
+        self._scenario_tables: Sequence[str] = ()
         self._layout = ""
         self._commands = CommandCalls(self._sessions, self._calls.seconds, self.expect_clients)
         self._write_concern = _option("writeConcern", self._client.write_concern.document)
@@ -125,7 +127,7 @@ class MongoDriver(Driver):
         if remark := self.databases.why_in_admin(table):
             intent.warn(remark)
         if intent.is_scenario:  # its required privileges are not known in advance
-            self._commands.resumes_load, self._own_tables = intent.resumes, intent.own_tables
+            self._commands.resumes_load, self._scenario_tables = intent.resumes, intent.scenario_tables
             if intent.loads:
                 await self._check_writes(intent, database)
             return
@@ -161,9 +163,9 @@ class MongoDriver(Driver):
         return replace(reading, sampler=mongodb_sampler(self._client, reading.setup))
 
     async def _layout_text(self) -> str:
-        if not self._own_tables:
+        if not self._scenario_tables:
             return str(await self._catalog.layout(self._table))
-        layouts = {name: await self._catalog.layout(name) for name in self._own_tables}
+        layouts = {name: await self._catalog.layout(name) for name in self._scenario_tables}
         return printable(", ".join(f"{name} ({layout})" for name, layout in layouts.items() if str(layout)), 400)
 
     async def _run_command(self, command: Document) -> Document:

@@ -38,18 +38,18 @@ _WRITING = (
 )
 _EFFECTS = dict.fromkeys(_READING, Effect.READS) | dict.fromkeys(_WRITING, Effect.WRITES)
 
-_OWN_CURSORS, _OWN_TRANSACTIONS = (
+_CURSOR_ADVICE, _TRANSACTION_ADVICE = (
     "each response already contains all documents of its cursor",
     "write transaction=True instead",
 )
 _REFUSED_COMMANDS = {
-    **dict.fromkeys(("getMore", "killCursors"), _OWN_CURSORS),
-    **dict.fromkeys(("commitTransaction", "abortTransaction"), _OWN_TRANSACTIONS),
+    **dict.fromkeys(("getMore", "killCursors"), _CURSOR_ADVICE),
+    **dict.fromkeys(("commitTransaction", "abortTransaction"), _TRANSACTION_ADVICE),
     **dict.fromkeys(("authenticate", "saslStart", "logout"), "later operations get the same connection"),
     "bulkWrite": "write insert, update or delete, which take several statements too",
 }
 _REFUSED_FIELDS = {
-    **dict.fromkeys(("lsid", "txnNumber", "startTransaction", "autocommit"), _OWN_TRANSACTIONS),
+    **dict.fromkeys(("lsid", "txnNumber", "startTransaction", "autocommit"), _TRANSACTION_ADVICE),
     "tailable": "its cursor would never end",
     "$readPreference": "write readPreference in mongodb.url",
 }

@@ -18,7 +18,7 @@ from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, documents_of
 from ycsbpy.databases.mongodb.repeatable import can_repeat
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ _WITHOUT_UUID = "view "
 _BUCKETS = "system.buckets."
 
 
-class MongoTables(OwnTables):
+class MongoTables(ScenarioTableManager):
     noun = "collection"
 
     def __init__(self, catalog: MongoCatalog, home: Home) -> None:

@@ -19,21 +19,21 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_ONCE, _OWN_CONNECTION = "requests are never retried", "each client keeps a connection of its own"
+_ONCE, _NO_POOL_REASON = "requests are never retried", "each client keeps a connection of its own"
 _NEVER_USED = {
     "retrywrites=true": _ONCE,
     "retryreads=true": _ONCE,
     "maxadaptiveretries": _ONCE,
     "enableoverloadretargeting=true": _ONCE,
-    "maxpoolsize": _OWN_CONNECTION,
-    "maxconnecting": _OWN_CONNECTION,
-    "waitqueuetimeoutms": _OWN_CONNECTION,
-    "waitqueuemultiple": _OWN_CONNECTION,
+    "maxpoolsize": _NO_POOL_REASON,
+    "maxconnecting": _NO_POOL_REASON,
+    "waitqueuetimeoutms": _NO_POOL_REASON,
+    "waitqueuemultiple": _NO_POOL_REASON,
     "tlsdisableocspendpointcheck=false": "no OCSP responder is asked",
 }
 _ONLY_IN_PYTHON = {
-    "minpoolsize": _OWN_CONNECTION,
-    "maxidletimems": _OWN_CONNECTION,
+    "minpoolsize": _NO_POOL_REASON,
+    "maxidletimems": _NO_POOL_REASON,
     "serverselectiontimeoutms": "a call waits up to mongodb.timeout",
     "localthresholdms": "it uses all routers in turn",
 }

@@ -23,10 +23,10 @@ __all__ = ["is_router", "write_setup"]
 
 _MAJORITY_SYNCS = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
-_OWN_DATABASES = ("admin", "config", "local")
+_INTERNAL_DATABASES = ("admin", "config", "local")
 """MongoDB's internal databases. A router sends their writes to the config server, with another write concern. ``local``
 is never replicated."""
-_OWN_STORAGE = (".docdb.amazonaws.com", ".cosmos.azure.com")
+_REPLICATED_STORAGE_DOMAINS = (".docdb.amazonaws.com", ".cosmos.azure.com")
 """The domains of DocumentDB and Cosmos DB, whose storage replicates every write regardless of its write concern."""
 
 
@@ -41,7 +41,9 @@ async def write_setup(run_command: RunAdminCommand, hello: Document, concern: Do
         return Setup(
             _single_server_syncs(hello, concern), copies=1, replicas=1, write_settings=_settings({"w": 1, **concern})
         )
-    if database in _OWN_DATABASES or any(domain in str(hello.get("me", "")) for domain in _OWN_STORAGE):
+    if database in _INTERNAL_DATABASES or any(
+        domain in str(hello.get("me", "")) for domain in _REPLICATED_STORAGE_DOMAINS
+    ):
         return Setup()
     if "w" not in concern:
         concern = {**await _default_concern(run_command), **concern}

@@ -498,7 +498,7 @@ class MysqlDriver(SqlDriver):
     )
     dialect: _Mysql
     name: ClassVar[str] = "mysql"
-    own_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
+    scenario_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
     _session_variables = ""
     properties: ClassVar[Sequence[Property]] = (
         *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),

@@ -63,7 +63,7 @@ _ALWAYS_UNPREPARED = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
     connection = SampleConnection(calls, spare)
-    ours: set[int] = set()
+    benchmark_sessions: set[int] = set()
     lock_queries = [_ROW_LOCKS.format(blocking=blocking) for blocking in _BLOCKING]
 
     async def row_locks() -> Sequence[Sequence[Any]]:
@@ -76,15 +76,17 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
 
     async def look() -> Look:
         rows = await connection.rows(SESSIONS)
-        ours.update(number for number, *_, is_marked in rows if is_marked)
+        benchmark_sessions.update(number for number, *_, is_marked in rows if is_marked)
         sessions = [row[:-1] for row in rows]
         active = sum(text is not None for *_, text in sessions)
-        return look_of(sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), ours)
+        return look_of(sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), benchmark_sessions)
 
     return Sampler(look, _PAUSE_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
 
 
-def look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], ours: set[int]) -> Look:
+def look_of(
+    sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], benchmark_sessions: set[int]
+) -> Look:
     """Build an activity sample from the rows of ``SESSIONS`` and ``_ROW_LOCKS``. Newly recognised benchmark sessions
     are added to the given set of ids."""
     waiting = {number for number, waits in row_locks if waits}
@@ -93,8 +95,8 @@ def look_of(sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]
     for number, *texts in sessions:
         command, state, text = ((each or b"").decode(errors="replace") for each in texts)
         if command == "Execute":
-            ours.add(number)
-        if (number in ours or _ALWAYS_UNPREPARED.match(text)) and NOTES not in text:
+            benchmark_sessions.add(number)
+        if (number in benchmark_sessions or _ALWAYS_UNPREPARED.match(text)) and NOTES not in text:
             activities[number] = _activity(state.lower(), text, waits_for_row=number in waiting)
             found[activities[number], without_values(text)] += 1
     seen = [Seen(activity, text, count) for (activity, text), count in found.items()]

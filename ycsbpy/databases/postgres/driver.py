@@ -402,7 +402,7 @@ class PostgresAdapter(SqlAdapter):
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresAdapter)
     name: ClassVar[str] = "pg"
-    own_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
+    scenario_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
     dialect: Postgres
 

@@ -214,7 +214,7 @@ class RedisDriver(Driver):
         check_server=_check_server,
         scenario_calls=frozenset({"command"}),
         check_command=lambda _, arguments: check_call(arguments),
-        own_tables=lambda driver: RedisPrefixes(driver.catalog()),
+        scenario_tables=lambda driver: RedisPrefixes(driver.catalog()),
         watcher=_watcher,
         native=_engine_adapter,
     )

@@ -63,8 +63,8 @@ def named_address(text: str, by: Address) -> Address | None:
     node = _NODE.fullmatch(text)
     if node is None or int(node["port"]) >= 2**16:
         return None
-    own_host, _ = by
-    return node["host"] or own_host, int(node["port"])
+    default_host, _ = by
+    return node["host"] or default_host, int(node["port"])
 
 
 def refusal(error: Exception) -> Result | None:
@@ -213,8 +213,8 @@ class Router:
 
     def _named_by(self, server: Server, host: str, port: int) -> Server:
         """Return the node at an address that ``server`` reported. An empty host means the host of ``server``."""
-        own_host, _ = _address_of(server)
-        return self._server((host or own_host, port))
+        default_host, _ = _address_of(server)
+        return self._server((host or default_host, port))
 
     async def _follow_redirects(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
         """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""

@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.redis.catalog import PROGRESS_S
 from ycsbpy.databases.redis.layouts import metadata_key
 from ycsbpy.databases.redis.repeatable import can_repeat
-from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import counted
 
@@ -29,7 +29,7 @@ _METADATA_PREFIX = metadata_key("")
 _UNLINK_ALL = "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
 
 
-class RedisPrefixes(OwnTables):
+class RedisPrefixes(ScenarioTableManager):
     noun = "prefix"
 
     def __init__(self, catalog: RedisCatalog) -> None:

@@ -105,8 +105,8 @@ class RedisSessions(Sessions):
 
     def session(self) -> RedisSession:
         if self.free_lanes:
-            return RedisSession(self, self.free_lanes.pop(0), is_its_own=True)
-        return RedisSession(self, self.lanes[next(self._turns) % len(self.lanes)], is_its_own=False)
+            return RedisSession(self, self.free_lanes.pop(0), is_exclusive=True)
+        return RedisSession(self, self.lanes[next(self._turns) % len(self.lanes)], is_exclusive=False)
 
     def check_transaction(self, isolation: str) -> None:
         raise NotSupportedError(NO_TRANSACTIONS)
@@ -161,8 +161,8 @@ class RedisSessions(Sessions):
 class RedisSession(Session):
     """Sends the commands of one operation."""
 
-    def __init__(self, sessions: RedisSessions, lane: Lane, *, is_its_own: bool) -> None:
-        self._sessions, self._lane, self._has_own_lane = sessions, lane, is_its_own
+    def __init__(self, sessions: RedisSessions, lane: Lane, *, is_exclusive: bool) -> None:
+        self._sessions, self._lane, self._owns_connections = sessions, lane, is_exclusive
         self._writes = 0
         """The number of commands that may have written something."""
 
@@ -215,8 +215,8 @@ class RedisSession(Session):
         return self._writes > 0
 
     def release(self) -> None:
-        if self._has_own_lane:
-            self._has_own_lane = False
+        if self._owns_connections:
+            self._owns_connections = False
             self._sessions.free_lanes.append(self._lane)
 
     def _refuse_keys(self) -> NotSupportedError:

@@ -166,12 +166,12 @@ class SqlCatalog(Catalog):
         layout = self._statements.layout(table)
         misfit = self._misfit(layout, writes=True) or self.misfit_for_inserts(layout, max_key_bytes)
         why_replaced = f"it {misfit}" if misfit else layout.design.why_not_emptied
-        if not (why_replaced or layout.traits or layout.design.belongings or self._has_own_columns(layout)):
+        if not (why_replaced or layout.traits or layout.design.belongings or self._has_default_columns(layout)):
             why_replaced = "it has other columns"
         self._why_replaced[table] = why_replaced
         return not why_replaced
 
-    def _has_own_columns(self, layout: Layout) -> bool:
+    def _has_default_columns(self, layout: Layout) -> bool:
         lengths = {KEY: KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._length)
         wanted = {self._dialect.column_name(name): length for name, length in lengths.items()}
         return wanted == {name: column.length for name, column in layout.columns.items()}

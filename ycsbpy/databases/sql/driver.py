@@ -75,12 +75,12 @@ class SqlDriver(Driver):
         check_server=lambda driver, intent: driver.checks(intent).check_server(),
         check_command=lambda driver, arguments: driver.check_sql(*arguments),
         scenario_calls=frozenset({"keys", "sql"}),
-        own_tables=lambda driver: driver.own_tables(driver.catalog()),
+        scenario_tables=lambda driver: driver.scenario_tables(driver.catalog()),
         finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.reading_with_layout, driver.ping),
     )
 
-    own_tables_class: ClassVar[str]
+    scenario_tables_class: ClassVar[str]
     """The import path of the ``SqlTables`` subclass, which is imported only for scenarios."""
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
@@ -96,7 +96,7 @@ class SqlDriver(Driver):
         self._length = value_length(config)
         self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
         self._table = config.text("table")
-        self._own_tables: Sequence[str] = ()
+        self._scenario_table_names: Sequence[str] = ()
         self._channels: Pool[SqlChannel] | None = None
         self._types: dict[str, ParameterTypes] = {}
         self._server = ""
@@ -186,13 +186,13 @@ class SqlDriver(Driver):
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
-    def own_tables(self, catalog: SqlCatalog) -> SqlTables:
-        tables: SqlTables = pkgutil.resolve_name(self.own_tables_class)(self.dialect, catalog)
+    def scenario_tables(self, catalog: SqlCatalog) -> SqlTables:
+        tables: SqlTables = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
         return tables
 
     def checks(self, intent: Intent) -> Checks:
         self.dialect.is_run = intent.command == "run" and not intent.verifies
-        self._own_tables = intent.own_tables
+        self._scenario_table_names = intent.scenario_tables
         self._all_clients = max(1, intent.config.integer("threadcount"))
         return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
 
@@ -207,7 +207,7 @@ class SqlDriver(Driver):
     async def reading_with_layout(self) -> Reading:
         reading = await self.reading()
         layout = self.statements.layout(self._table)
-        if not self._own_tables and (traits := (*layout.design.usual_traits, *layout.traits)):
+        if not self._scenario_table_names and (traits := (*layout.design.usual_traits, *layout.traits)):
             return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
         return reading
 
@@ -218,10 +218,10 @@ class SqlDriver(Driver):
         nonexistent table, and the durability is unknown.
         """
         usual = self.statements.layout(self._table)
-        if usual.exists and not self._own_tables:
+        if usual.exists and not self._scenario_table_names:
             return usual
-        names = self._own_tables or [self._table]
-        if len(names) > 1 and not await self.own_tables(self._catalog).are_stored_alike(names):
+        names = self._scenario_table_names or [self._table]
+        if len(names) > 1 and not await self.scenario_tables(self._catalog).are_stored_alike(names):
             return Layout(TableName("ycsbpy: several tables"))
         return await self._catalog.look_at(names[0])
 

@@ -13,7 +13,7 @@ __all__ = ["VERSION", "Column", "Design", "KeyIndex", "Layout", "TableName"]
 VERSION = "ycsbpy_version"
 """The name of the row version column in a scenario's key-value table (``key_table.py``)."""
 
-_OWN_TYPES = frozenset({"varchar", "character varying", "longtext"})
+_DEFAULT_COLUMN_TYPES = frozenset({"varchar", "character varying", "longtext"})
 
 
 class TableName(NamedTuple):
@@ -80,7 +80,7 @@ class Layout:
     @property
     def traits(self) -> tuple[str, ...]:
         """The differences from a table created by ycsbpy that can affect performance."""
-        types = {column.type.partition("(")[0] for column in self.columns.values()} - _OWN_TYPES
+        types = {column.type.partition("(")[0] for column in self.columns.values()} - _DEFAULT_COLUMN_TYPES
         if self.holds_keys:
             return self.design.traits
         traits = list(self.design.traits)

@@ -29,14 +29,14 @@ class SampleConnection:
 
     def __init__(self, calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool = False) -> None:
         self._calls, self._spare, self._has_pooler = calls, spare, has_pooler
-        self._own = Pool(spare.connector, 1)
+        self._fallback_pool = Pool(spare.connector, 1)
 
     async def rows(self, sql: str) -> Sequence[Sequence[Any]]:
         """Run a sampling query and return its rows. Raises ``ClusterError``."""
         pool = self._spare
         if not self._has_pooler:
             if (idle := pool.take_idle()) is None:
-                pool = self._own
+                pool = self._fallback_pool
             else:
                 pool.give_back(idle)
         with reading_the_leader():
@@ -46,4 +46,4 @@ class SampleConnection:
         return rows
 
     def close(self) -> None:
-        self._own.close()
+        self._fallback_pool.close()

@@ -236,7 +236,7 @@ class SqlSession(SqlSender, Session):
         return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
 
     def _key_calls(self) -> Access:
-        if self.sessions.has_own_tables:
+        if self.sessions.has_scenario_tables:
             raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
         self.uses_keys = True
         return self.sessions.key_calls(self)

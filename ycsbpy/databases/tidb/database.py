@@ -26,7 +26,7 @@ __all__ = ["TidbDatabase"]
 class TidbDatabase(Database):
     _cluster: TikvSettings | None = None
     """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
-    _own_tables: Sequence[str] = ()
+    _scenario_tables: Sequence[str] = ()
 
     def check_job(self, job: Job, warn: Say) -> None:
         _named_cluster(job)
@@ -42,7 +42,7 @@ class TidbDatabase(Database):
                 from ycsbpy.databases.tidb.cluster import check_same_cluster
 
                 await check_same_cluster(_of_mysql(driver), cluster)
-                self._cluster, self._own_tables = cluster, intent.own_tables
+                self._cluster, self._scenario_tables = cluster, intent.scenario_tables
             else:
                 running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
         yield
@@ -61,7 +61,7 @@ class TidbDatabase(Database):
             return watcher
         from ycsbpy.databases.tidb.cluster import ClusterWatcher
 
-        tables = self._own_tables or [job.workload.table]
+        tables = self._scenario_tables or [job.workload.table]
         return ClusterWatcher(watcher, _of_mysql(self.driver()), self._cluster, tables)
 
     def _known_cluster(self) -> TikvSettings | None:

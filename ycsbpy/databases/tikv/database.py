@@ -56,8 +56,8 @@ class TikvDatabase(Database):
         super().__init__(choice, config, given)
         if given is not None and has_value(given, "settings", TikvSettings):
             settings = given.settings  # type: ignore[union-attr]
-        self._own_settings = settings
-        self.tikv = self._own_settings or choice.tikv or TikvSettings.from_config(config)
+        self._explicit_settings = settings
+        self.tikv = self._explicit_settings or choice.tikv or TikvSettings.from_config(config)
         self._discovered_pd: tuple[str, str] | None = None
         """The discovered PD addresses, and how they were found."""
 
@@ -69,7 +69,7 @@ class TikvDatabase(Database):
         return super()._new_driver(config)
 
     def reconfigure(self, config: Config) -> bool:
-        return self._take(config, self._own_settings or TikvSettings.from_config(self.placed(config)))
+        return self._take(config, self._explicit_settings or TikvSettings.from_config(self.placed(config)))
 
     def _take(self, config: Config, settings: TikvSettings) -> bool:
         """Apply a new configuration and TiKV settings. Return whether the driver must be recreated."""
@@ -103,7 +103,7 @@ class TikvDatabase(Database):
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
     def for_other_loop(self) -> Database:
-        return self if self._own_settings is None else TikvDatabase(_PYTHON, self.config, settings=self.tikv)
+        return self if self._explicit_settings is None else TikvDatabase(_PYTHON, self.config, settings=self.tikv)
 
     # -- reading
 
@@ -112,7 +112,7 @@ class TikvDatabase(Database):
         async with cluster_for(self.config, self.tikv, say, may_start=may_start) as cluster:
             self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
             self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
-            self._take(self.config, self._own_settings or cluster.tikv)
+            self._take(self.config, self._explicit_settings or cluster.tikv)
             yield
 
     def _cluster(self) -> Cluster:
@@ -147,7 +147,11 @@ class TikvDatabase(Database):
     def check_beside(self, others: Iterable[Database]) -> None:
         guard, tikv = self._guard(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
-        if any(other.tikv.type != tikv.type for other in same) and tikv.apiversion != "V2" and not guard.is_own():
+        if (
+            any(other.tikv.type != tikv.type for other in same)
+            and tikv.apiversion != "V2"
+            and not guard.is_users_playground()
+        ):
             guard.refuse("raw and transactional variants harm each other's data", "use two clusters, or API V2")
 
     @property

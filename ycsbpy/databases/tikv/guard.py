@@ -29,7 +29,7 @@ __all__ = ["OWN_CLUSTERS", "Guard"]
 OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of clusters to treat as the user's playgrounds."""
 
-_PATIENCE_S, _OWN_S = 10.0, 1.0
+_PATIENCE_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
 """The minimum timeout for a safety check's requests, and the timeout when the check would only warn."""
 _QUIET_S = 3.0
 
@@ -71,7 +71,7 @@ class Guard:
         tikv = self.cluster.tikv
         if (name := table.partition(":")[0]) in TABLES_OF_TIDB:
             self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table")
-        if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_own()):
+        if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_users_playground()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
             self.refuse(danger, "write tikv.cf=default")
 
@@ -84,10 +84,12 @@ class Guard:
         tikv = self.cluster.tikv
         if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
             return
-        may_mix = self.is_own() and not splits
-        seconds = _OWN_S if may_mix or self.is_forced else max(_PATIENCE_S, tikv.timeout_seconds)  # for elections
+        may_mix = self.is_users_playground() and not splits
+        seconds = (
+            _WARN_ONLY_TIMEOUT_S if may_mix or self.is_forced else max(_PATIENCE_S, tikv.timeout_seconds)
+        )  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
-        is_sign = not (self.cluster.is_embedded and self.is_own())
+        is_sign = not (self.cluster.is_embedded and self.is_users_playground())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
         timer = asyncio.get_running_loop().call_later(_QUIET_S, self.say, waiting)
@@ -122,7 +124,7 @@ class Guard:
         finally:
             await calls.close()
 
-    def is_own(self) -> bool:
+    def is_users_playground(self) -> bool:
         """Return whether the cluster is this user's playground, or was started for this command."""
         pd = self.cluster.tikv.pd
         if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS, "").split(",")):

@@ -103,7 +103,7 @@ class PdDirectory:
         """If ``client`` is omitted, the directory creates and owns a ``PdClient``."""
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
-        self._is_own_client = client is None
+        self._owns_client = client is None
         self._calls = Calls()
         self._call = partial(self.client.call, self._calls)
         self._lock = threading.Lock()
@@ -112,7 +112,7 @@ class PdDirectory:
     def close(self) -> None:
         """Make this directory's running and future calls raise ``ClusterError``. A shared PD client stays open."""
         self._calls.cancel()
-        if self._is_own_client:
+        if self._owns_client:
             self.client.close()
 
     def find_leader(self) -> None:

@@ -64,7 +64,7 @@ from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.databases.tikv.raw_calls import CallFailed, RawCalls
 from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS
-from ycsbpy.drivers.access import CONFLICTS, Access, OwnWrites, Pair
+from ycsbpy.drivers.access import CONFLICTS, Access, Pair, WriteOverlay
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted
@@ -318,8 +318,8 @@ class _Transaction:
         self._client = client
         self._transaction = transaction
         self._locks = is_pessimistic
-        self._own = OwnWrites()
-        self._written = self._own.values
+        self._write_buffer = WriteOverlay()
+        self._written = self._write_buffer.values
 
     async def get(self, key: bytes) -> bytes | None:
         value: bytes | None = await self._await_call(self._transaction.get(key))
@@ -344,7 +344,7 @@ class _Transaction:
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         if reverse:
             raise _unsupported_error("reverse scans")
-        end = self._own.end_for(start, end, count)
+        end = self._write_buffer.end_for(start, end, count)
         pairs: list[Pair] = []
         while len(pairs) < count and start < end:
             limit = min(count - len(pairs), MAX_SCAN_ROWS)
@@ -358,11 +358,11 @@ class _Transaction:
 
     async def put(self, key: bytes, value: bytes) -> None:
         await self._await_call(self._transaction.put(key, value))
-        self._own.update({key: value})
+        self._write_buffer.update({key: value})
 
     async def delete(self, key: bytes) -> None:
         await self._await_call(self._transaction.delete(key))
-        self._own.update({key: None})
+        self._write_buffer.update({key: None})
 
     async def commit(self) -> None:
         try:

@@ -31,7 +31,7 @@ from ycsbpy.workload.trace_formats.request import (
 if TYPE_CHECKING:
     from ycsbpy.ops import Operation
 
-__all__ = ["OwnFormat", "line_of"]
+__all__ = ["JsonLinesFormat", "line_of"]
 
 _FORMAT = Format("trace", 2)
 _KINDS = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
@@ -57,7 +57,7 @@ def line_of(operation: Operation, due_ns: int | None) -> str:
     return json.dumps(line | _FORMAT.marker)
 
 
-class OwnFormat(LineFormat):
+class JsonLinesFormat(LineFormat):
     """Parses a trace in JSON Lines format. ``file`` is the file's name for error messages."""
 
     name = "JSON lines"

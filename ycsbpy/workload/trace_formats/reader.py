@@ -12,7 +12,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.wording import counted
 from ycsbpy.workload.trace_formats.basic_db import BasicDb, is_basic_db
 from ycsbpy.workload.trace_formats.cache_csv import csv_format
-from ycsbpy.workload.trace_formats.own import OwnFormat
+from ycsbpy.workload.trace_formats.own import JsonLinesFormat
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
@@ -150,7 +150,7 @@ class _TraceFile:
             if is_basic_db(line):
                 return [BasicDb(table)], first[-1:]
             if line.lstrip().startswith("{"):
-                return [OwnFormat(self.name)], first
+                return [JsonLinesFormat(self.name)], first
             if (size := size + len(line) + 16) > _MAX_PREAMBLE_BYTES:
                 other = first
                 break

@@ -15,7 +15,7 @@ from ycsbpy.databases.sql.schema.batch_log import BatchLog
 from ycsbpy.databases.sql.schema.definitions import find_definitions
 from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, drop_text, in_groups
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
-from ycsbpy.drivers.own_tables import OwnTables
+from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently
 
@@ -40,7 +40,7 @@ _INSERT_IF_ABSENT = re.compile(
 key. ``INSERT IGNORE`` does not guarantee such a key."""
 
 
-class SqlTables(OwnTables):
+class SqlTables(ScenarioTableManager):
     has_objects = True
     _objects_class: ClassVar[type[Objects]]
 

@@ -36,7 +36,7 @@ _ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
 """The actions that destroy an object's entire content."""
 _WITH_TABLES = frozenset({"database", "schema", "owned"})
 """The object families whose DROP also drops tables."""
-_NOT_OURS = "which exists and is not proven to be this scenario's"
+_NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
 
 class ScriptGuard(Guard):
@@ -272,9 +272,9 @@ class ScriptGuard(Guard):
             for target in self._ledger.targets(Mention(action, statement.path), found):
                 is_allowed = self._ledger.may_change(target) or (is_trusted and target.kind != "schema")
                 if not is_allowed and not await self._repeats_routine(action, statement, target):
-                    return f"{action.verb.value} {target}, {_NOT_OURS}"
+                    return f"{action.verb.value} {target}, {_NOT_OWNED_MESSAGE}"
                 if not is_trusted and (victim := await self._taken_along(action, target)):
-                    return f"{action.verb.value} {target}, and with it {victim}, {_NOT_OURS}"
+                    return f"{action.verb.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
         return ""
 
     async def _repeats_routine(self, action: Action, statement: Statement, target: DatabaseObject) -> bool:
@@ -356,7 +356,7 @@ class ScriptGuard(Guard):
         """Return whether an earlier ``after_load`` call may already have executed this statement."""
         return self.rights.sent_before is None or _checksum(statement) in self.rights.sent_before
 
-    async def meets_own_work(self, statement: Statement) -> bool:
+    async def was_created_by_earlier_attempt(self, statement: Statement) -> bool:
         """Return whether an "already exists" error refers to the object that this statement created in an earlier
         ``after_load`` call."""
         ledger, creations = self._ledger, mentions_of(statement, CREATING)

@@ -196,7 +196,7 @@ async def _send(
         guard.failed(statement, is_certain=is_certain, is_script=is_script)
         is_in_transaction = channel is not None and channel.is_in_transaction
         may_pass = exists and may_be_repeated and not is_in_transaction and _DEFINITION.match(text)
-        if not may_pass or not await guard.meets_own_work(statement):
+        if not may_pass or not await guard.was_created_by_earlier_attempt(statement):
             raise
         say(f"skipped a statement: {result.detail}")
         return Rows()

@@ -48,7 +48,7 @@ _FIRST_CHOICES = {
     Kind.INTERVAL: _INTERVAL,
 }
 """The type OID to try first for each value kind. For other kinds, the server infers the type."""
-_OWN_TYPES = {
+_FALLBACK_TYPES = {
     Kind.DATE: _DATE,
     Kind.TIME: _TIME,
     Kind.DATETIME: _TIMESTAMP,
@@ -172,7 +172,7 @@ class _Choice:
             return None
         kinds = dict(enumerate(self._kinds))
         wrong = [index for index, kind in kinds.items() if best.parameters[index] in _WRONG_INFERENCES.get(kind, ())]
-        best = yield from self._changed(best, {index: _OWN_TYPES[kinds[index]] for index in wrong})
+        best = yield from self._changed(best, {index: _FALLBACK_TYPES[kinds[index]] for index in wrong})
         better = yield from self._better_types(best)
         best = yield from self._changed(best, better, keeps_columns=True)
         if self._statement.are_stored:  # so that a text has the type of the numbers in its column
@@ -199,7 +199,7 @@ class _Choice:
     def _second_choices(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
         kinds = self._kinds
         inferred = [_INTERVAL if kind == Kind.INTERVAL else _INFERRED for kind in kinds]
-        for own_types in ({}, _OWN_TYPES, _OWN_TYPES | {Kind.TEXT: _TEXT, Kind.NULL: _TEXT}):
+        for own_types in ({}, _FALLBACK_TYPES, _FALLBACK_TYPES | {Kind.TEXT: _TEXT, Kind.NULL: _TEXT}):
             for others in (first_choices, inferred):
                 yield tuple(map(own_types.get, kinds, others))
         yield (_INFERRED,) * len(kinds)

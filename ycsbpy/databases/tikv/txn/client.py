@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.txn.locks import Locks
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.databases.tikv.txn.snapshot import Snapshot
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, Timestamps
-from ycsbpy.drivers.own_writes import OwnWrites
+from ycsbpy.drivers.own_writes import WriteOverlay
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -88,8 +88,8 @@ class Transaction:
         self._began = began
         self._snapshot = Snapshot(locks, start_ts, deadline)
         self._writes: dict[bytes, bytes | None] = {}
-        self._own = OwnWrites()
-        self._known = self._own.values
+        self._write_buffer = WriteOverlay()
+        self._known = self._write_buffer.values
         """The values that override the snapshot: buffered writes, and the latest values of locked keys."""
         self._held = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
 
@@ -110,7 +110,7 @@ class Transaction:
         whole = self._codec.key(key)
         if self._held is not None and whole not in self._known:
             newest = await self._held.lock(whole)
-            self._own.update({whole: self._writes.get(whole, newest)})
+            self._write_buffer.update({whole: self._writes.get(whole, newest)})
         return await self.get(key)
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
@@ -127,7 +127,9 @@ class Transaction:
         first, last = self._codec.key(start), self._codec.key(end)
         if first >= last:
             return []
-        pairs = await self._own.scan(self._snapshot.scan, first, last, count, reverse=reverse, keys_only=keys_only)
+        pairs = await self._write_buffer.scan(
+            self._snapshot.scan, first, last, count, reverse=reverse, keys_only=keys_only
+        )
         return [(self._without_prefix(key), value) for key, value in pairs]
 
     def put(self, key: bytes, value: bytes) -> None:
@@ -140,7 +142,7 @@ class Transaction:
 
     def _write(self, values: dict[bytes, bytes | None]) -> None:
         self._writes.update(values)
-        self._own.update(values)
+        self._write_buffer.update(values)
 
     async def commit(self) -> None:
         """Commit all writes atomically. If ``CallFailed`` contains an inconclusive failure, the outcome is unknown."""
