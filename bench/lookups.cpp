@@ -45,14 +45,14 @@ int main(int count, char** arguments) {
     const std::uint64_t regions = std::strtoull(arguments[1], nullptr, 10);
     const std::size_t group = std::strtoull(arguments[2], nullptr, 10);  // a divisor of kBlock
     tikv::RegionMap map(20'000, 0);
-    std::vector<tikv::LedRegion> told;
+    std::vector<tikv::LedRegion> reported;
     for (std::uint64_t i = 0; i < regions; ++i) {
         const kvproto::Peer leader{1'000'000 + 3 * i, 1 + i % 100, kvproto::PeerRole::voter, false};
-        told.push_back(
+        reported.push_back(
             {{10 + i, i == 0 ? "" : key_of(i, regions), i + 1 == regions ? "" : key_of(i + 1, regions), {5, i + 2}, {}},
              leader});
     }
-    map.learn(std::move(told));
+    map.learn(std::move(reported));
     std::vector<std::string> texts(kBlock);
     std::vector<std::string_view> keys(kBlock);
     std::vector<const tikv::CachedRegion*> holders(group);

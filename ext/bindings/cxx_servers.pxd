@@ -57,7 +57,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         vector[uint64_t] take_lost() except +
         vector[pair[uint64_t, int]] take_unanswered() except +
         void set_problem(uint32_t, const string&) except +
-        void tell(const vector[string]&) except +
+        void broadcast(const vector[string]&) except +
         vector[StatementCounts] statement_counts() except +
         void disconnect() except +
 

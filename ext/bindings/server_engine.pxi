@@ -131,8 +131,8 @@ cdef class ServerEngine(PhaseEngine):
     def set_problem(self, uint32_t pool, str problem not None):
         self.checked().set_problem(pool, problem.encode(errors="replace"))
 
-    def tell(self, news):
-        self.checked().tell(encoded(news))
+    def broadcast(self, news):
+        self.checked().broadcast(encoded(news))
 
     def statement_counts(self):
         cdef CxxServerEngine* engine = self.checked()

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
 
 
 class Hanging(MemoryDriver):
@@ -84,7 +84,9 @@ class Blocking(SyncDriver):
 
 def opened(driver: Driver | SyncDriver, monkeypatch: pytest.MonkeyPatch) -> Database:
     @asynccontextmanager
-    async def connected(name: str, config: Config, say: Say, **_options: object) -> AsyncIterator[Driver | SyncDriver]:
+    async def connected(
+        name: str, config: Config, say: Notify, **_options: object
+    ) -> AsyncIterator[Driver | SyncDriver]:
         yield driver
 
     monkeypatch.setattr(module, "connected", connected)
@@ -182,7 +184,7 @@ def test_an_interrupt_at_any_moment_leaves_the_database_usable(blocks: bool, mon
 @pytest.mark.parametrize("moment", range(0, 60, 4))
 def test_an_interrupt_at_any_moment_ends_the_opening(moment: int, monkeypatch: pytest.MonkeyPatch) -> None:
     @asynccontextmanager
-    async def connected(name: str, config: Config, say: Say, **_options: object) -> AsyncIterator[Driver]:
+    async def connected(name: str, config: Config, say: Notify, **_options: object) -> AsyncIterator[Driver]:
         await asyncio.Event().wait()
         yield Hanging()
 

@@ -106,7 +106,9 @@ def test_the_third_ctrl_c_is_the_last_resort_whatever_waits(monkeypatch: pytest.
             signal.raise_signal(signal.SIGINT)
 
     monkeypatch.setattr("ycsbpy.jobs.database.Database._new_driver", lambda *_: Hanging(MemoryTables()))
-    run_job(Job.of("load", "memory", make_config({"recordcount": 10})), say=say, stop=StopSignal(last_resort=ended.set))
+    run_job(
+        Job.of("load", "memory", make_config({"recordcount": 10})), notify=say, stop=StopSignal(last_resort=ended.set)
+    )
 
 
 def test_the_last_resort_shows_the_cursor_again() -> None:

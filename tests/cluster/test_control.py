@@ -21,7 +21,7 @@ def test_nothing_is_written_after_ready_because_nobody_reads_it() -> None:
     owner = Owner(ready_fd=write)
     lines: list[dict[str, Any]] = [{"message": "Start"}, {"ready": {}}, {"message": "tikv-0 quit"}]
     for line in lines:
-        owner.tell(line)
+        owner.send(line)
     os.set_blocking(read, False)  # so that a pipe that is still open is an error
     assert os.read(read, 1000) == b'{"message":"Start"}\n{"ready":{}}\n'
     assert os.read(read, 1000) == b""

@@ -171,7 +171,9 @@ def test_a_stop_before_the_start_is_an_interruption(line):
     stop = StopSignal()
     if line == "never":
         stop.request()
-    document = run_job(job_of(), say=lambda text: line in text and stop.request(), stop=stop, executor=on_workers("2"))
+    document = run_job(
+        job_of(), notify=lambda text: line in text and stop.request(), stop=stop, executor=on_workers("2")
+    )
     assert document.exit_code == 130
 
 

@@ -78,20 +78,20 @@ void a_change_is_for_what_was_known() {
 /// The Regions of a store are spread over the map. The cost of an answer from PD depends only on what is new in it.
 void only_news_is_copied() {
     constexpr std::uint64_t kRegions = 10'000;
-    const auto told = [](std::uint64_t i, std::uint64_t version) {
+    const auto reported = [](std::uint64_t i, std::uint64_t version) {
         return region(1 + i, i == 0 ? "" : std::to_string(kRegions + i),
                       i + 1 == kRegions ? "" : std::to_string(kRegions + i + 1), version);
     };
     RegionMap map(30000, 0);
     std::vector<LedRegion> all;
     for (std::uint64_t i = 0; i < kRegions; ++i) {
-        all.push_back(told(i, 1));
+        all.push_back(reported(i, 1));
     }
     map.learn(all);
     const auto before = map.latest();
     CHECK(!map.learn(all) && map.latest() == before);
-    all.front() = told(0, 2);
-    all.back() = told(kRegions - 1, 2);
+    all.front() = reported(0, 2);
+    all.back() = reported(kRegions - 1, 2);
     CHECK(map.learn(all));
     const auto after = map.latest().first;
     const auto& old = before.first->leaves();
@@ -132,8 +132,8 @@ struct Model {
     static bool overlap(const kvproto::Region& a, const kvproto::Region& b) {
         return (a.end.empty() || b.start < a.end) && (b.end.empty() || a.start < b.end);
     }
-    void learn(const LedRegion& told) {
-        const kvproto::Region& region = told.region;
+    void learn(const LedRegion& reported) {
+        const kvproto::Region& region = reported.region;
         for (const auto& [start, other] : known) {
             const auto& [conf_ver, version] = other.region.epoch;
             if (overlap(other.region, region) &&
@@ -143,7 +143,7 @@ struct Model {
             }
         }
         std::erase_if(known, [&](const auto& other) { return overlap(other.second.region, region); });
-        known.insert_or_assign(region.start, told);
+        known.insert_or_assign(region.start, reported);
     }
     [[nodiscard]] std::uint64_t holder(const std::string& key) const {
         const auto behind = known.upper_bound(key);
@@ -167,17 +167,17 @@ void it_does_what_the_model_does() {
         RegionMap map(1, 0);
         Model model;
         for (std::uint64_t step = 1; step <= 300; ++step) {
-            std::vector<LedRegion> told;
+            std::vector<LedRegion> reported;
             for (std::uint64_t at = chance.next() % kKeys, i = 0; i < (step % 3 == 0 ? 200 : 1) && at < kKeys; ++i) {
                 const std::uint64_t end = at + 1 + chance.next() % (step % 7 == 0 ? 500 : 9);
-                told.push_back(region(step * 1000 + i, at == 0 ? "" : key_of(at, spread),
-                                      end >= kKeys ? "" : key_of(end, spread), 1 + step / 20 + chance.next() % 3));
+                reported.push_back(region(step * 1000 + i, at == 0 ? "" : key_of(at, spread),
+                                          end >= kKeys ? "" : key_of(end, spread), 1 + step / 20 + chance.next() % 3));
                 at = end + chance.next() % 3;
             }
-            for (const LedRegion& one : told) {
+            for (const LedRegion& one : reported) {
                 model.learn(one);
             }
-            map.learn(told);
+            map.learn(reported);
             const std::string key = key_of(chance.next() % kKeys, spread);
             if (step % 5 == 0 && model.holder(key) != 0) {
                 CHECK(map.forget(key, revision(map, key)));
@@ -210,7 +210,7 @@ void it_does_what_the_model_does() {
 void threads_read_while_others_write() {
     constexpr std::uint64_t kRegions = 500;
     constexpr std::uint64_t kRounds = 40;
-    const auto told = [](std::uint64_t i, std::uint64_t version) {
+    const auto reported = [](std::uint64_t i, std::uint64_t version) {
         return region(i + 1, key_of(i, 0), key_of(i + 1, 0), version, 1, version);
     };
     RegionMap map(1, 0);
@@ -240,7 +240,7 @@ void threads_read_while_others_write() {
             for (std::uint64_t version = 1; version <= kRounds; ++version) {
                 std::vector<LedRegion> some;
                 for (std::uint64_t i = thread; i < kRegions; i += 2) {
-                    some.push_back(told(i, version));
+                    some.push_back(reported(i, version));
                 }
                 map.learn(std::move(some));
                 map.set_address(thread, std::to_string(version));

@@ -59,8 +59,8 @@ def test_names_cannot_end_the_data() -> None:
 
 
 def test_a_constant_line_says_nothing() -> None:
-    assert not Panel("", [Line("a", [(0, 1), (9, 1)]), Line("b", [])]).says_something
-    assert Panel("", [Line("a", [(0, 1), (9, 2)])]).says_something
+    assert not Panel("", [Line("a", [(0, 1), (9, 1)]), Line("b", [])]).has_variation
+    assert Panel("", [Line("a", [(0, 1), (9, 2)])]).has_variation
 
 
 def test_bars_are_as_high_as_their_values() -> None:

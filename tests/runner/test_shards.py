@@ -179,7 +179,7 @@ def test_a_user_who_waits_for_the_start_is_told_so() -> None:
         lines.append(line)
         stop.request()
 
-    run_job(_job(startat=str(int(time.time()) + 7200)), say=say, stop=stop)
+    run_job(_job(startat=str(int(time.time()) + 7200)), notify=say, stop=stop)
     assert re.fullmatch(r"begins at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d \S+, in [12] h \d\d min", lines[0])
 
 

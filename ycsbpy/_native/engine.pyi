@@ -339,7 +339,7 @@ class ServerEngine(PhaseEngine):
     def set_problem(self, pool: int, problem: str) -> None:
         """Set the reason why a pool cannot connect, to be reported by calls that time out. Empty clears it."""
 
-    def tell(self, news: Sequence[bytes | str | int]) -> None:
+    def broadcast(self, news: Sequence[bytes | str | int]) -> None:
         """Send a message to the protocol codec of every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:

@@ -68,12 +68,12 @@ def chaos(
     outputs = BenchArguments(json_file=json_file or "", html_file=html_file or "")
     if scenario:
         config = BenchArguments(property_files=(scenario,), properties=given, flags=plan.scenario_flags()).config()
-        prepared = plan.of_scenario(config, echo.say)
+        prepared = plan.of_scenario(config, echo.notify)
     elif given:
         raise UsageError("-p: only a scenario takes properties here")
     else:
         prepared = plan.of_built_in(
-            lambda config, logs: check_logs(config, BenchArguments(), logs), echo.say, echo.show
+            lambda config, logs: check_logs(config, BenchArguments(), logs), echo.notify, echo.show
         )
     with prepared as run:
         report(run.job, outputs, executor=run.executor, checked=run.checked)

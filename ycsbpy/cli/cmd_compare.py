@@ -69,10 +69,10 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
     stdout_is_data = "/dev/stdout" in (rest["json_file"], rest["junit_file"], rest["html_file"])
     click.echo(comparison.to_markdown() if markdown else str(comparison), err=stdout_is_data)
     if line := written_line([rest["html_file"], rest["json_file"], rest["junit_file"]]):
-        echo.say(line)
+        echo.notify(line)
     problems = comparison.problems
     for problem in problems:
         if not problem.exit_code:
-            echo.say(f"warning: {problem}")
+            echo.notify(f"warning: {problem}")
     if problems and (error := problems[0].error()):
         raise error

@@ -36,11 +36,11 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
             raise RunError("nothing was deleted")
 
     def say(line: str) -> None:
-        echo.say(line)
+        echo.notify(line)
 
     config = arguments.config()
     if not yes and not (sys.stdin and sys.stdin.isatty()):
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
     with stopped_by_sigterm():
         ask = None if yes else confirm
-        echo.show(str(dropping.drop(arguments.database, config, all_keys=all_keys, say=say, confirm=ask)))
+        echo.show(str(dropping.drop(arguments.database, config, all_keys=all_keys, notify=say, confirm=ask)))

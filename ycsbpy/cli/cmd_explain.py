@@ -85,7 +85,7 @@ def dry_run(
     if baseline is not None:  # --json writes the explanation here, not a report
         check_distinct(baseline.files, report_files(arguments.json_file))
     is_local = not workers_for(job, workers).are_remote
-    database = check_job(job, lambda line: echo.say(f"warning: {line}"), is_local=is_local, is_dry_run=True)
+    database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
     show({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.address())))
     echo.show(f"driver   {driver}\nNothing was sent: this is a dry run.")
@@ -102,7 +102,7 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     check_files(inputs_of(usable[0].config), report_files(arguments.json_file))
     workload = usable[0].workload
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
-        echo.say(f"warning: {warning}")
+        echo.notify(f"warning: {warning}")
     plan = workload.explanation()
     if not isinstance(plan, Explanation):
         if arguments.json_file:

@@ -13,7 +13,7 @@ import click
 
 from ycsbpy.cli import complete_words
 from ycsbpy.cli.columns import columns
-from ycsbpy.cli.echo import fitted, say
+from ycsbpy.cli.echo import fitted, notify
 from ycsbpy.cli.options import playground_options
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cluster import statedir
@@ -155,7 +155,7 @@ def display(ctx: click.Context, verbose: bool, as_json: bool, tag: str) -> None:
     else:
         click.echo("\n".join(display_lines(shown, verbose=verbose)))
         if shown.problem and verbose:
-            say(f"ycsbpy: {shown.problem}")
+            notify(f"ycsbpy: {shown.problem}")
 
 
 @playground.command()

@@ -36,4 +36,4 @@ def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> 
     """
     from ycsbpy.commands.make_page import make_page
 
-    echo.show(make_page(names, output or "", csv_file or "", echo.say))
+    echo.show(make_page(names, output or "", csv_file or "", echo.notify))

@@ -44,9 +44,9 @@ class _Printer(NullObserver):
 
     def __init__(self) -> None:
         self.line = live_line()
-        self._told: set[str] = set()
+        self._printed_warnings: set[str] = set()
 
-    def say(self, text: str) -> None:
+    def notify(self, text: str) -> None:
         text = echo.fitted(safe_text(text), sys.stderr)
         with suppress(OSError):  # a closed terminal must not abort the sweep
             if self.line is None:
@@ -61,12 +61,12 @@ class _Printer(NullObserver):
 
     def interval(self, interval: Interval) -> None:
         if self.line is None:
-            self.say(interval.glance().line(interval.end_ns / 1e9))
+            self.notify(interval.glance().line(interval.end_ns / 1e9))
 
     def problem(self, problem: Problem) -> None:
-        if str(problem) not in self._told:  # warn once; the final result lists all affected variants
-            self._told.add(str(problem))
-            self.say(f"  warning: {problem}")
+        if str(problem) not in self._printed_warnings:  # warn once; the final result lists all affected variants
+            self._printed_warnings.add(str(problem))
+            self.notify(f"  warning: {problem}")
 
 
 @click.command()
@@ -136,12 +136,12 @@ def sweep(
         echo.show("\n".join([*plan.lines(found.left), *DataPlan(plan, found.state).lines(found.left)]))
         return
     printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), JobLoop()
-    with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.say):
-        result = run_and_close(loop, run_sweep(plan, folder, stop=stop, say=printer.say, observer=printer))
+    with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.notify):
+        result = run_and_close(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(filter_script_errors(failures)) == len(result.points):
         raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
-    echo.say(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")
+    echo.notify(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")
     click.echo(str(result))
     raise click.exceptions.Exit(result.exit_code)
 

@@ -58,7 +58,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
         raise NotSupportedError("trace: the calls of this workload depend on the database's responses; see --dry-run")
     job.workload._ycsbpy_seed_values(job.config.optional_integer("valueseed") or 0)  # noqa: SLF001
     if job.settings.seed is None:
-        echo.say(f"--seed {job.seed} repeats these operations")
+        echo.notify(f"--seed {job.seed} repeats these operations")
     plan = phase_plans(job, load_first=False)[-1]
     times = due_times(plan)
     if (
@@ -71,7 +71,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
         )
     size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
     for line in traced(
-        job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, echo.say, size
+        job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, echo.notify, size
     ):
         click.echo(line)
 
@@ -133,7 +133,7 @@ def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
     ycsbpy replay workloadf.trace --threads 64 --speed 2.5
     ycsbpy replay cluster52.0.zst --threads 256 --preload --duration 5m
     """
-    with replay_job(files, arguments.database, arguments.config(), say=echo.say, **how) as job:
+    with replay_job(files, arguments.database, arguments.config(), notify=echo.notify, **how) as job:
         report(job, arguments)
 
 

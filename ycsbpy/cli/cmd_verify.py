@@ -173,16 +173,16 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], wo
     from ycsbpy.jobs.bench import run_job
     from ycsbpy.jobs.conclusion import concluded, with_reports
 
-    say = echo.say
+    notify = echo.notify
 
     def do(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
         with loading() as observer:
-            document = run_job(job, observer=observer, say=say, executor=on_workers(workers))
+            document = run_job(job, observer=observer, notify=notify, executor=on_workers(workers))
         return concluded(job, document)[0]
 
     result = verify_data(
-        arguments.database, config, do, logs=logs, on_workers=workers not in (None, "1", "auto"), say=say
+        arguments.database, config, do, logs=logs, on_workers=workers not in (None, "1", "auto"), notify=notify
     )
     _show_strict(result, verbose=arguments.verbose)
     if result.error is not None:
@@ -223,7 +223,7 @@ def economy(arguments: BenchArguments) -> None:
 
     config = fetch_table_config(arguments.database, arguments.config())
     with stopped_by_sigterm():
-        line = run_blocking(count_money(arguments.database, config, echo.say))
+        line = run_blocking(count_money(arguments.database, config, echo.notify))
     echo.show(f"economy: {line}")
 
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.echo import fitted, say
+from ycsbpy.cli.echo import fitted, notify
 from ycsbpy.cli.options import FILE, playground_options, report_option
 from ycsbpy.cli.progress import ProgressLine, loading
 from ycsbpy.cli.share_flags import SHARE
@@ -109,7 +109,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     texts = {json_file: json.dumps(proof.to_json(), indent=1) + "\n"} if json_file else {}
     write_files(texts | ({html_file: walk_report(proof)} if html_file else {}))
     if line := written_line([html_file, json_file]):
-        say(line)
+        notify(line)
     if proof.error is not None:
         raise of_exit_code(proof.error.exit_code, f"walk: {proof.steps[-1].name}: {proof.error}")
     click.echo(f"walk: all {len(proof.steps)} steps passed")

@@ -15,7 +15,7 @@ import click
 if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
 
-__all__ = ["ShownError", "ShownUsageError", "fitted", "say", "show"]
+__all__ = ["ShownError", "ShownUsageError", "fitted", "notify", "show"]
 
 _LABELS = re.compile(r".* {2,}(?=\S)|scenario ")
 """Matches the label columns at the start of a line, such as ``driver`` in ``driver   memory``."""
@@ -67,7 +67,7 @@ def _wrapped(line: str, width: int) -> str:
     return textwrap.fill(line, width, subsequent_indent=" " * indent, break_long_words=False, break_on_hyphens=False)
 
 
-def say(text: str) -> None:
+def notify(text: str) -> None:
     """Print a message on standard error."""
     from ycsbpy.config.masking import safe_text
 

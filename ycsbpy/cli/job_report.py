@@ -168,7 +168,7 @@ def report(
 
     with stopped_by_sigterm(), output_may_be_lost(on_lost_output):
         with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
-            document = run_job(job, observer=printer, say=printer.notify, stop=stop, executor=executor)
+            document = run_job(job, observer=printer, notify=printer.notify, stop=stop, executor=executor)
         document = checked(document)
         is_long = sum(len(phase.windows) for phase in document.phases) > _MANY_WINDOWS
         document = _save_and_show(job, document, printer, shows_first=is_long)

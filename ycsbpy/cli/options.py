@@ -219,7 +219,7 @@ def warn_of_ending(content: str, ctx: click.Context, option: click.Parameter, fi
     from ycsbpy.report.file_names import misleading_ending
 
     if file and not ctx.resilient_parsing and (warning := misleading_ending(file, content)):
-        echo.say(f"warning: {option.opts[0]} {warning}")
+        echo.notify(f"warning: {option.opts[0]} {warning}")
     return file
 
 
@@ -539,7 +539,7 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
         raise ClusterError(f"{located.why}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
                            "start one with ycsbpy playground -d")  # fmt: skip
     if located.kind is not Kind.GIVEN:
-        echo.say(located.why)
+        echo.notify(located.why)
     return PdHttp(located.endpoints, tls=tls)
 
 

@@ -70,7 +70,7 @@ class Printer(ABC):
         self._job = job
         self._line = line
         self._verbose = verbose
-        self._told: set[str] = set()
+        self._printed_messages: set[str] = set()
         self._about_clients: Problem | None = None
         """The warning about too few clients, if one was printed during the run."""
 
@@ -92,7 +92,7 @@ class Printer(ABC):
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
         text = safe_text(text)
-        self._told.add(text.removeprefix(_WARNING))
+        self._printed_messages.add(text.removeprefix(_WARNING))
         if self._line is not None:
             self._line.print(fitted(text, sys.stderr), whole=True)
         else:
@@ -116,7 +116,7 @@ class Printer(ABC):
         """Print the remaining warnings, except the problem that the command itself reports as its error."""
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (*(str(self._final(problem, document)) for problem in problems), *other_warnings(document)):
-            if text not in self._told:
+            if text not in self._printed_messages:
                 self.notify(f"{_WARNING}{text}")
 
     def _final(self, problem: Problem, document: Document) -> Problem:
@@ -131,7 +131,7 @@ class Printer(ABC):
 
     def _is_in_sight(self, warning: object) -> bool:
         """Return whether the warning was already printed during the run."""
-        return safe_text(str(warning)) in self._told
+        return safe_text(str(warning)) in self._printed_messages
 
     def _out(self, text: str) -> None:
         """Print to standard output, above the live line if both are on the terminal."""
@@ -159,12 +159,12 @@ class ForPeople(Printer):
 
     def interval(self, interval: Interval) -> None:
         self._out(self._format_interval(interval))
-        self._lines_since = {text: self._lines_since.get(text, 0) + 1 for text in self._told}
+        self._lines_since = {text: self._lines_since.get(text, 0) + 1 for text in self._printed_messages}
 
     def _is_in_sight(self, warning: object) -> bool:
         """Return whether the warning was printed during the run and has not scrolled off the screen."""
         text = safe_text(str(warning))
-        return text in self._told and self._lines_since.get(text, 0) < _LINES_IN_SIGHT
+        return text in self._printed_messages and self._lines_since.get(text, 0) < _LINES_IN_SIGHT
 
     def result(self, document: Document) -> None:
         from ycsbpy.report.screen import Result, notices, show

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.echo import fitted, say
+from ycsbpy.cli.echo import fitted, notify
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import format_progress, live_line
 from ycsbpy.wording import counted
@@ -99,7 +99,7 @@ class Lines(NullObserver):
 
     def problem(self, problem: Problem) -> None:
         """Print the problem as a warning."""
-        say(f"warning: {problem}")
+        notify(f"warning: {problem}")
 
 
 class _Live(NullObserver):

@@ -68,7 +68,7 @@ class Owner:
     failure_logs: Path | None = None
     """The folder that gets the servers' logs if the playground fails."""
 
-    def tell(self, line: Mapping[str, Any]) -> None:
+    def send(self, line: Mapping[str, Any]) -> None:
         """Send a JSON message to the parent process, if there is one.
 
         The pipe is closed after ``ready``, because the parent stops reading and a full pipe would block this process.
@@ -219,7 +219,7 @@ class Host:
         self._publish(data)
         self._keep_data()  # before announcing that the playground is ready
         self._notify_ready(time.monotonic() - began)
-        self._owner.tell({"ready": self._topology.to_json()})
+        self._owner.send({"ready": self._topology.to_json()})
 
     async def _serve(self, data: Path) -> None:
         """Monitor the processes until the playground is stopped. Raises ``ClusterError`` when all have ended."""
@@ -487,13 +487,13 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     def notify(line: str) -> None:
         print(line, flush=True)
-        owner.tell({"message": line})
+        owner.send({"message": line})
 
     try:
         run(Spec.from_json(json.loads(arguments.spec)), notify, statedir.Home(statedir.root() / arguments.tag), owner)
     except YcsbpyError as error:
         print(error, file=sys.stderr)
-        owner.tell({"error": str(error), "exit_code": error.exit_code})
+        owner.send({"error": str(error), "exit_code": error.exit_code})
         return error.exit_code
     return 0
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Instance
     from ycsbpy.databases.tikv.keyspace import KeyCodec
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document
 
@@ -84,7 +84,7 @@ def disturbed(
     faults: list[Fault],
     tables: Sequence[str],
     codec: KeyCodec,
-    say: Say,
+    notify: Notify,
     keys: Sequence[bytes] = (),
 ) -> Iterator[Injector]:
     """Inject the faults from a background thread while the block runs. Paused stores are always resumed.
@@ -92,7 +92,7 @@ def disturbed(
     ``codec`` encodes the tables' keys. ``keys`` are the candidate split points in the first table; the default suits
     the core workload.
     """
-    injector = Injector(playground, tables, codec, say, keys)
+    injector = Injector(playground, tables, codec, notify, keys)
     thread = threading.Thread(target=injector.run, args=(faults,), name="ycsbpy-chaos")
     thread.start()
     try:
@@ -103,10 +103,10 @@ def disturbed(
 
 
 async def together(
-    others: Sequence[Job], disturb: Callable[[Say], AbstractContextManager[Injector]], job: Job, **watchers: Any
+    others: Sequence[Job], disturb: Callable[[Notify], AbstractContextManager[Injector]], job: Job, **watchers: Any
 ) -> Document:
     """Run ``job`` and ``others`` concurrently while injecting faults. Return the report of ``job``, with the faults."""
-    with disturb(watchers["say"]) as injector:
+    with disturb(watchers["notify"]) as injector:
         document, *_ = await asyncio.gather(
             run_job_async(job, **watchers), *(run_job_async(other, stop=watchers["stop"]) for other in others)
         )
@@ -151,7 +151,7 @@ class Injector:
     """
 
     def __init__(
-        self, playground: Playground, tables: Sequence[str], codec: KeyCodec, say: Say, keys: Sequence[bytes] = ()
+        self, playground: Playground, tables: Sequence[str], codec: KeyCodec, notify: Notify, keys: Sequence[bytes] = ()
     ) -> None:
         self._keys = keys or [b"user%d" % number for number in range(10, 100)]
         self.over = threading.Event()
@@ -161,7 +161,7 @@ class Injector:
         self._tables = tables
         self._turns = cycle(tables)
         self._codec = codec
-        self._say = say
+        self._notify = notify
         self._pd = PdHttp(playground.endpoints)
 
     def run(self, faults: list[Fault]) -> None:
@@ -191,11 +191,11 @@ class Injector:
 
     def _failed(self, text: str) -> None:
         self.failures.append(f"chaos: {text}")
-        self._say(f"warning: {self.failures[-1]}")
+        self._notify(f"warning: {self.failures[-1]}")
 
     def _begins(self, text: str, store_id: int = 0) -> None:
         self.faults.append(ClusterEvent(time.time_ns(), "fault", f"chaos: {text}", store_id))
-        self._say(self.faults[-1].text)
+        self._notify(self.faults[-1].text)
 
     def _store(self, fault: Fault) -> Instance:
         """Choose a store that leads one of a table's Regions, so that the fault affects clients.

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.config import Config
-    from ycsbpy.jobs.job import JobExecutor, Say
+    from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.report.document import Document
 
 __all__ = ["Chaos", "DisturbedRun"]
@@ -78,14 +78,14 @@ class Chaos:
 
     @contextmanager
     def of_built_in(
-        self, check_logs: Callable[[Config, Sequence[str]], str], say: Say, show: Say
+        self, check_logs: Callable[[Config, Sequence[str]], str], notify: Notify, show: Notify
     ) -> Iterator[DisturbedRun]:
         """Start a playground, load the built-in workloads, and yield the prepared run.
 
         ``check_logs`` verifies that a table contains all logged writes.
         """
         tolerant = self._tolerant
-        with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(self._spec, notify=say) as playground:
+        with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(self._spec, notify=notify) as playground:
             file = self._history or Path(folder) / "history"
             logs = [str(Path(folder) / name) for name in ("load", "run")]
             properties = {"tikv.pd": ",".join(playground.endpoints), **self._common}
@@ -115,17 +115,17 @@ class Chaos:
         return self._common | {name: str(value) for name, value in given if value}
 
     @contextmanager
-    def of_scenario(self, config: Config, say: Say) -> Iterator[DisturbedRun]:
+    def of_scenario(self, config: Config, notify: Notify) -> Iterator[DisturbedRun]:
         """Start a playground, load a scenario, and yield the prepared run.
 
         Raises ``UsageError`` if the scenario has no checks.
         """
         require_checks(_with(config, **self._tolerant))
-        with Playground(self._spec, notify=say) as playground:
+        with Playground(self._spec, notify=notify) as playground:
             config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
             job = Job.of("run", "tikv", _with(config, **self._tolerant))
             if job.workload.operation_names(Phase.LOAD):
-                say("loading the records …")
+                notify("loading the records …")
                 _load(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
             disturb = partial(disturbed, playground, self._faults, [job.workload.table], codec, keys=keys)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
 
 __all__ = ["Dropped", "drop"]
 
@@ -29,7 +29,7 @@ def drop(
     *,
     all_keys: bool = False,
     driver: DriverBase | None = None,
-    say: Say = lambda _: None,
+    notify: Notify = lambda _: None,
     confirm: Callable[[str], None] | None = None,
 ) -> Dropped:
     """Delete the configured table. With ``all_keys``, include keys under its prefix that no benchmark seems to own.
@@ -44,33 +44,33 @@ def drop(
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
     if isinstance(config, ConfigWithWorkload):
         config.check_drop()
-    run_blocking(_check(database, say))
+    run_blocking(_check(database, notify))
     if confirm is not None:
-        confirm(run_blocking(_confirmation_prompt(database, say, all_keys=all_keys)))
-    return run_blocking(_drop(database, say, all_keys=all_keys))
+        confirm(run_blocking(_confirmation_prompt(database, notify, all_keys=all_keys)))
+    return run_blocking(_drop(database, notify, all_keys=all_keys))
 
 
-async def _check(database: Database, say: Say) -> None:
-    async with database.found(say, may_start=False):
-        await database.check_drop(say)
+async def _check(database: Database, notify: Notify) -> None:
+    async with database.found(notify, may_start=False):
+        await database.check_drop(notify)
 
 
-async def _confirmation_prompt(database: Database, say: Say, *, all_keys: bool) -> str:
+async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     lifecycle = lifecycle_for(database.config)
     if lifecycle.needs_proof and database.capabilities.scenario_tables is not None:
-        async with database.ready_to_drop(say) as (driver, config):
+        async with database.ready_to_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)
     return database.drop_prompt(all_keys=all_keys)
 
 
-async def _drop(database: Database, say: Say, *, all_keys: bool) -> Dropped:
-    async with database.ready_to_drop(say) as (driver, config):
+async def _drop(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
+    async with database.ready_to_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
             raise _no_tables(database)
         await table.refresh()
-        return await Deletion(table, config, say, all_keys=all_keys).run()
+        return await Deletion(table, config, notify, all_keys=all_keys).run()
 
 
 def _no_tables(database: Database) -> NotSupportedError:

@@ -53,7 +53,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.jobs.job import JobExecutor, Say
+    from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import Observer, Progress
@@ -129,11 +129,11 @@ def capacity_search(
         raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
 
     async def search(
-        job: Job, *, observer: Observer | None = None, say: Say = lambda _: None, stop: StopSignal | None = None
+        job: Job, *, observer: Observer | None = None, notify: Notify = lambda _: None, stop: StopSignal | None = None
     ) -> Document:
-        measurement = RateSearch(validate_slos(job.slos), minutes * 60, say, max_rate)
+        measurement = RateSearch(validate_slos(job.slos), minutes * 60, notify, max_rate)
         job = replace(job, slos=(), search=measurement)
-        document = await (executor or run_job_async)(job, observer=observer, say=say, stop=stop)
+        document = await (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:
             return _without_result(document)
@@ -284,10 +284,10 @@ class _OnlyProgress(NullObserver):
 class _Steps:
     """Runs the initial probe and the fixed-rate steps of a capacity search."""
 
-    def __init__(self, run: PhaseRunner, order: PhaseOrder, say: Say) -> None:
+    def __init__(self, run: PhaseRunner, order: PhaseOrder, notify: Notify) -> None:
         plan, driver = order.plan, order.driver
         self.stop = order.stop
-        self._say = say
+        self._notify = notify
         self._accepted = plan.clients
         """The highest client count that the database has accepted; initially the configured count."""
         self._run = run
@@ -355,7 +355,7 @@ class _Steps:
             if plan.clients <= self._accepted:
                 raise
             self.clients = self._max_clients = self._accepted
-            self._say(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
+            self._notify(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
             return await self._phase(replace(order, plan=replace(plan, clients=self.clients)))
         self._accepted = plan.clients
         total = summary.series.get(TOTAL)
@@ -385,18 +385,20 @@ class _Steps:
 class RateSearch:
     """Runs a capacity search within a job. Calling it returns the summary of the step closest to the rate found."""
 
-    def __init__(self, slos: Sequence[Objective], seconds: float, say: Say, max_rate: float | None = None) -> None:
+    def __init__(
+        self, slos: Sequence[Objective], seconds: float, notify: Notify, max_rate: float | None = None
+    ) -> None:
         self.capacity: Capacity | None = None
         self.problems: tuple[Problem, ...] = ()
         self._slos = slos
         self._seconds = seconds
-        self._say = say
+        self._notify = notify
         self._max_rate = max_rate
         self._done: list[tuple[_Counted, Summary]] = []
 
     async def __call__(self, run: PhaseRunner, order: PhaseOrder) -> Summary:
         plan, stop = order.plan, order.stop
-        steps = _Steps(run, order, self._say)
+        steps = _Steps(run, order, self._notify)
         summary = _with_script_errors(await steps.probe(self._max_rate), plan)
         if _is_worthless(summary):
             return summary
@@ -421,7 +423,7 @@ class RateSearch:
                 limit, client_rate = Limit.CLIENT, summary.throughput
             else:
                 self._done.append((counter.counted, summary))
-                self._say(self._line(counter.counted))
+                self._notify(self._line(counter.counted))
         if limit is not Limit.CLUSTER:
             search.repeat_step()  # discard the last step's counts, which did not measure the cluster
         if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client

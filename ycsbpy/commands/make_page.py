@@ -20,17 +20,17 @@ from ycsbpy.report.variants import Point, grouped
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
 
 __all__ = ["make_page", "write_result"]
 
-_TOLD = 50
+_REPORTS_PER_PROGRESS_MESSAGE = 50
 """The number of reports read between progress messages."""
 
 
-def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str:
+def make_page(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
     """Write the HTML report and return its path. Killed runs are recovered first. Raises ``YcsbpyError``."""
-    names = [recovered(name, say) for name in dict.fromkeys(names or [""])]
+    names = [recovered(name, notify) for name in dict.fromkeys(names or [""])]
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
     if len(names) == 1 and folder is None and not csv_file:
         document = read_document(names[0])
@@ -41,12 +41,12 @@ def make_page(names: Sequence[str], output: str, csv_file: str, say: Say) -> str
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
     else:
-        result, output = _collected(names, say), output or str((folder or Path()) / "report.html")
+        result, output = _collected(names, notify), output or str((folder or Path()) / "report.html")
     documents = named(
         "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
     )
     check_distinct(documents, [*named("the HTML report", output), *named("the CSV file", csv_file)])
-    say(str(result))
+    notify(str(result))
     write_result(result, output, csv_file)
     return output
 
@@ -59,11 +59,11 @@ def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
         write_file(csv_file, result.to_csv(), private=private)
 
 
-def _collected(names: Sequence[str], say: Say) -> SweepResult:
+def _collected(names: Sequence[str], notify: Notify) -> SweepResult:
     points = {}
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
     for number, report in enumerate(read_reports(reports), 1):
         points[os.path.realpath(report.name)] = Point.of(report)
-        if not number % _TOLD:
-            say(f"read {number:,} reports …")
+        if not number % _REPORTS_PER_PROGRESS_MESSAGE:
+            notify(f"read {number:,} reports …")
     return SweepResult(grouped(list(points.values())), is_sweep=False)

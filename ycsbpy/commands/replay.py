@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.data_limits import DataLimits
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.summary import Summary
     from ycsbpy.workload.trace_formats.request import Request
 
@@ -57,7 +57,7 @@ _SPARE = 10_000
 _SAMPLE = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
 _FEW_WAITS, _WAITING_SHARE = 100, 0.1
-_SAY_EVERY_S = 2.0
+_PROGRESS_INTERVAL_S = 2.0
 
 
 @contextmanager
@@ -70,7 +70,7 @@ def replay_job(
     preload: bool = False,
     keep_misses: bool = False,
     driver: DriverBase | None = None,
-    say: Say = lambda _: None,
+    notify: Notify = lambda _: None,
 ) -> Iterator[Job]:
     """Read a trace from one or more files, and yield the job that replays it.
 
@@ -90,7 +90,7 @@ def replay_job(
     )
     with closing(TraceStore()) as store, closing(TraceStream(files, config.text("table"))) as stream:
         with closing(TraceReader(files, config.text("table"))) as reader:
-            needed = _needed_part(reader, limits, speed_used, say)
+            needed = _needed_part(reader, limits, speed_used, notify)
             first = next(needed)
             is_timed = speed_used and first.at is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
@@ -107,7 +107,7 @@ def replay_job(
             config = config.with_value("operationcount", str(store.count), reader.name)
         length = "" if times is None else f", which take {seconds(store.count / times.rate)}"
         rest = "; the rest is read during the run" * streams
-        say(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
+        notify(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
         holds = capabilities.data_limits
         workload = ReplayWorkload(
@@ -163,9 +163,11 @@ def _fit_to_data_limits(store: TraceStore, config: Config, limits: DataLimits, d
     return config.with_value("fieldlength", str(value), "the trace")
 
 
-def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float | None, say: Say) -> Iterator[Request]:
+def _needed_part(
+    reader: TraceReader, limits: RunSettings | None, speed: float | None, notify: Notify
+) -> Iterator[Request]:
     """Yield only the trace operations that a run with these limits can reach, so that a trace may be of any length."""
-    limit, last_at, beyond, said = math.inf, math.inf, 0, time.monotonic()
+    limit, last_at, beyond, notified_at = math.inf, math.inf, 0, time.monotonic()
     is_ending = False
     for count, request in enumerate(reader, 1):
         yield request
@@ -178,9 +180,9 @@ def _needed_part(reader: TraceReader, limits: RunSettings | None, speed: float |
         beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
         if count >= limit or beyond > _SPARE:
             return
-        if not count % 1024 and time.monotonic() - said > _SAY_EVERY_S:
-            said = time.monotonic()
-            say(f"{reader.name}: {count:,} operations read …{' (--duration reads only a part)' * (limits is None)}")
+        if not count % 1024 and time.monotonic() - notified_at > _PROGRESS_INTERVAL_S:
+            notified_at = time.monotonic()
+            notify(f"{reader.name}: {count:,} operations read …{' (--duration reads only a part)' * (limits is None)}")
 
 
 def _max_operations(limits: RunSettings) -> float:

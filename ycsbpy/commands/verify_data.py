@@ -12,7 +12,7 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interru
 from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.existing_table import fetch_table_config, undeleted
-from ycsbpy.jobs.job import Job, Say
+from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
 from ycsbpy.measure.problems import Kind
 from ycsbpy.report.distinct_files import named
@@ -73,7 +73,7 @@ def verify_data(
     logs: Sequence[str] = (),
     driver: DriverBase | None = None,
     on_workers: bool = False,
-    say: Say = lambda _: None,
+    notify: Notify = lambda _: None,
 ) -> Verification:
     """Verify a table's records. With ``logs``, verify that the table contains all logged writes.
 
@@ -86,17 +86,17 @@ def verify_data(
     if config.text("workload") not in (*CORE_NAMES, CLOSED_ECONOMY) and not logs:
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:
-                say(f"warning: {warning}")
-            return Verification(check_table(database, config, say, driver))
+                notify(f"warning: {warning}")
+            return Verification(check_table(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
     rest = Undeleted([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-        rest = undeleted(database, config, say, driver=driver)
+        rest = undeleted(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
         rest = Undeleted([config], gaps=rest.gaps)
     for warning in rest.parts[0].warnings:
-        say(f"warning: {warning}")
+        notify(f"warning: {warning}")
     results = []
     for part in rest.parts:
         results.append(_verified(database, part, rest.gaps, do, logs, driver))
@@ -145,18 +145,20 @@ def _verified(
     return Verification(text, count, error, result.wrong, result.uncertain)
 
 
-def check_table(database: str, config: Config, say: Say = lambda _: None, driver: DriverBase | None = None) -> str:
+def check_table(
+    database: str, config: Config, notify: Notify = lambda _: None, driver: DriverBase | None = None
+) -> str:
     """Run the workload's own checks of its table, and return their result. Raises ``DataIntegrityError`` if one
     fails."""
     workload = make_workload(config, config.optional_integer("seed") or 0)
 
     async def check() -> str:
-        async with connected(database, config, say, may_start=False, like=driver) as opened:
+        async with connected(database, config, notify, may_start=False, like=driver) as opened:
             if driver is None and not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
             if workload.describes_table:
                 await check_finished(opened, config)
-            return await workload.check_table(opened, say)
+            return await workload.check_table(opened, notify)
 
     with reading_the_leader():
         return run_blocking(check())

@@ -25,7 +25,7 @@ _ROWS = 10_000
 """The number of rows per scan, small enough to stay within the operation timeout."""
 
 
-async def count_money(database: str, config: Config, say: Callable[[str], None] = lambda _: None) -> str:
+async def count_money(database: str, config: Config, notify: Callable[[str], None] = lambda _: None) -> str:
     """Sum all account balances and return a one-line summary. Raises ``DataIntegrityError`` if the total has
     changed."""
     if config.text("workload") != CLOSED_ECONOMY:
@@ -33,7 +33,7 @@ async def count_money(database: str, config: Config, say: Callable[[str], None] 
     accounts = config.integer("recordcount")
     # Ignore the count in a workload file, which may differ from what actually ran.
     operations = config.integer("operationcount") if config.rank("operationcount") >= Rank.OPTION else 0
-    async with connected(database, config, say, may_start=False) as driver:
+    async with connected(database, config, notify, may_start=False) as driver:
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"{driver.name} cannot change two records together")
         if not driver.keeps_data:

@@ -348,7 +348,7 @@ class _Walker:
         config = load_config(("workloada",), arguments={**self._properties(), **values})
         job = Job.of(command, "tikv", config)
         with self._loading() as observer:
-            document = run_job(job, observer=observer, say=self._notify)
+            document = run_job(job, observer=observer, notify=self._notify)
         problem = verdict(document)
         if problem is not None:
             raise problem
@@ -373,11 +373,11 @@ def _wait_for_first_metrics(load: Child, log: Path) -> None:
 
 def _each_once(notify: Callable[[str], None]) -> Callable[[str], None]:
     """Suppress repeated messages, because each load prints the same ones."""
-    said: set[str] = set()
+    seen: set[str] = set()
 
     def once(line: str) -> None:
-        if line not in said:
-            said.add(line)
+        if line not in seen:
+            seen.add(line)
             notify(line)
 
     return once

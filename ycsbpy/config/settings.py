@@ -381,8 +381,8 @@ def _exponent_warnings(config: Config) -> list[str]:
 def clash(config: Config, reason: str, *names: str) -> PropertyError:
     """Create an error about conflicting properties, attributed to the one with the highest precedence."""
     blamed = max(names, key=config.rank)
-    said = ", ".join(_value_and_origin(config, name) for name in names)
-    return error_about(names, config.error(blamed, f"{reason}: {said}"))
+    details = ", ".join(_value_and_origin(config, name) for name in names)
+    return error_about(names, config.error(blamed, f"{reason}: {details}"))
 
 
 def error_about(names: tuple[str, ...], error: PropertyError) -> PropertyError:

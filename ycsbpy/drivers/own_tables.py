@@ -109,7 +109,7 @@ class Rights:
     """The other objects that the scenario has created, according to its metadata."""
     replaceable: Sequence[DatabaseObject]
     """The objects that the scenario has created but does not own. Only the scenario's statements may remove them."""
-    say: Callable[[str], None]
+    notify: Callable[[str], None]
     foreign_serials: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
     mistaken: set[str] = field(default_factory=set)
@@ -275,7 +275,7 @@ class ScenarioTableManager(ABC):
 
     @abstractmethod
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
     ) -> None:
         """Drop exactly these tables and objects, reporting progress through the callback.
 
@@ -287,7 +287,7 @@ class ScenarioTableManager(ABC):
     async def drop_statement(self, names: Sequence[str]) -> str:
         """Return a statement for the user to drop these tables manually, for cases where ycsbpy must not."""
 
-    async def analyze(self, names: Sequence[str], clients: int, say: Callable[[str], None]) -> None:  # noqa: B027  optional
+    async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load, for up to ``clients`` tables at a time."""
 
     async def create_key_table(self, table: str) -> None:  # noqa: B027  optional

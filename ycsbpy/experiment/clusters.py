@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.experiment.plan import Case
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
 
 __all__ = ["Clusters"]
 
@@ -28,8 +28,8 @@ class Clusters:
     Raw and transactional variants get separate embedded clusters, which stop when ``stack`` closes.
     """
 
-    def __init__(self, stack: AsyncExitStack, say: Say) -> None:
-        self._stack, self._say = stack, say
+    def __init__(self, stack: AsyncExitStack, notify: Notify) -> None:
+        self._stack, self._notify = stack, notify
         self._found: dict[tuple[object, ...], Database] = {}
         self._has_tikv = False
 
@@ -43,7 +43,7 @@ class Clusters:
         for key, case in case_by_cluster.items():
             database = database_of(case.database, case.config)
             try:
-                await self._stack.enter_async_context(database.found(self._say))
+                await self._stack.enter_async_context(database.found(self._notify))
                 if case.server and case.has_tables:  # only checks that the server responds
                     await asyncio.to_thread(is_empty, case.database, case.config)
             except ClusterError as error:
@@ -60,7 +60,7 @@ class Clusters:
         if len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
         for reason in errors:
-            self._say(f"warning: {reason}")
+            self._notify(f"warning: {reason}")
 
     def config(self, case: Case) -> Config:
         """Return a variant's configuration, with its cluster's address filled in."""

@@ -67,7 +67,7 @@ def sweep(
         extra = driver_properties(varied, str({**values, **flags}.get("tikv.driver")))
         return configured(names, flags={**time, **flags}, arguments=values, extra=extra)
 
-    def say(line: str) -> None:
+    def notify(line: str) -> None:
         if not quiet:
             sys.stderr.write(f"{safe_text(line)}\n")
 
@@ -82,7 +82,7 @@ def sweep(
     )
     stop = StopSignal()
     with TemporaryDirectory(prefix="ycsbpy-sweep-") if out is None else nullcontext(out) as folder:
-        work = run_sweep(plan, Path(folder).expanduser(), stop=stop, say=say, is_temporary=out is None)
+        work = run_sweep(plan, Path(folder).expanduser(), stop=stop, notify=notify, is_temporary=out is None)
         return run_blocking(work, stop.request)
 
 

@@ -270,7 +270,9 @@ class Plan:
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
         databases = [split_database(_text(value))[0] for value in variables.get(_DATABASE, ())]
         of_drivers = {entry.name for name in databases for entry in driver_properties(name)}
-        cases = _told_apart([_case(values, files, configure, options, of_drivers) for values in combinations])
+        cases = _number_masked_duplicates(
+            [_case(values, files, configure, options, of_drivers) for values in combinations]
+        )
         by_settings: dict[str, Case] = {}
         for case in cases:
             if (same := by_settings.setdefault(_settings(case), case)) is not case:
@@ -388,7 +390,7 @@ def _case(
         raise UsageError(f"{name_of(shown)}: {error}") from error
 
 
-def _told_apart(cases: Sequence[Case]) -> list[Case]:
+def _number_masked_duplicates(cases: Sequence[Case]) -> list[Case]:
     """Number the values of a variable that look the same when they are masked: ``*** (1)``, ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:

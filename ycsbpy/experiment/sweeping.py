@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.experiment.plan import Case, Plan, Run
-    from ycsbpy.jobs.job import Job, JobExecutor, Say
+    from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.measure.progress import Observer
     from ycsbpy.report.document import Document
 
@@ -43,7 +43,13 @@ __all__ = ["run_sweep"]
 
 
 async def run_sweep(
-    plan: Plan, path: Path, *, stop: StopSignal, say: Say, observer: Observer | None = None, is_temporary: bool = False
+    plan: Plan,
+    path: Path,
+    *,
+    stop: StopSignal,
+    notify: Notify,
+    observer: Observer | None = None,
+    is_temporary: bool = False,
 ) -> SweepResult:
     """Execute the runs that have no report in the folder yet, then write the HTML page and the CSV file.
 
@@ -53,15 +59,15 @@ async def run_sweep(
     with locked(path):
         folder = Folder(path, plan)
         for line in plan.lines(folder.left):
-            say(line)
+            notify(line)
         for warning in dict.fromkeys(warning for run in folder.left for warning in run.case.job.warnings):
-            say(f"warning: {warning}")
+            notify(f"warning: {warning}")
         if folder.left or folder.state.tables:
             async with AsyncExitStack() as stack:
-                await _Sweep(plan, folder, stack, stop, say, observer).run_all(is_temporary=is_temporary)
+                await _Sweep(plan, folder, stack, stop, notify, observer).run_all(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
-            say(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
+            notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
         result = SweepResult.read(path, folder.state)
         write_result(result, str(path / PAGE_FILE), str(path / CSV_FILE))
     return result
@@ -69,11 +75,17 @@ async def run_sweep(
 
 class _Sweep:
     def __init__(
-        self, plan: Plan, folder: Folder, stack: AsyncExitStack, stop: StopSignal, say: Say, observer: Observer | None
+        self,
+        plan: Plan,
+        folder: Folder,
+        stack: AsyncExitStack,
+        stop: StopSignal,
+        notify: Notify,
+        observer: Observer | None,
     ) -> None:
         self._plan, self._options, self._folder = plan, plan.options, folder
-        self._stop, self._say, self._observer = stop, say, observer
-        self._clusters = Clusters(stack, say)
+        self._stop, self._notify, self._observer = stop, notify, observer
+        self._clusters = Clusters(stack, notify)
         self._tables = Tables(plan, folder, self._load, self._detail)
         self._may_work = {_source_of(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
@@ -87,7 +99,7 @@ class _Sweep:
             if self._stop.reason or not (self._may_work or self._has_report):
                 break
             rest = f" (about {seconds((time.monotonic() - began) / done * (len(left) - done))} left)" if done else ""
-            self._say(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
+            self._notify(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
             await self._run(run)
             is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
             if not is_needed and not self._stop.reason:
@@ -101,7 +113,7 @@ class _Sweep:
         await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
         await asyncio.to_thread(self._tables.data.survey, self._clusters.config)
         for line in self._tables.data.lines(self._folder.left):
-            self._say(line)
+            self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
             await self._tables.drop_earlier(self._clusters.config)
         self._folder.save()
@@ -165,7 +177,7 @@ class _Sweep:
     async def _job(self, job: Job, executor: JobExecutor) -> Document:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep
         with self._stop.listening(stop.request):
-            return await executor(job, observer=self._observer, say=self._detail, stop=stop)
+            return await executor(job, observer=self._observer, notify=self._detail, stop=stop)
 
     async def _drop(self, case: Case) -> None:
         if self._clusters.ends_with_sweep(case):
@@ -173,10 +185,10 @@ class _Sweep:
         try:
             await self._tables.drop(case, self._clusters.config(case))
         except YcsbpyError as error:
-            self._say(f"warning: {error}")
+            self._notify(f"warning: {error}")
 
     def _detail(self, line: str) -> None:
-        self._say(f"  {line}")
+        self._notify(f"  {line}")
 
 
 def _source_of(case: Case) -> tuple[str, ...]:

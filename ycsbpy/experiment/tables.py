@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.experiment.folder import Folder
     from ycsbpy.experiment.plan import Case, Plan
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.report.document import Document
 
 __all__ = ["Tables"]
@@ -42,15 +42,17 @@ _SWEEP = "the sweep"
 class Tables:
     """Loads, reuses and drops the tables of a sweep. Variants with the same ``key`` share a table."""
 
-    def __init__(self, plan: Plan, folder: Folder, run_job: Callable[[Job], Awaitable[Document]], say: Say) -> None:
+    def __init__(
+        self, plan: Plan, folder: Folder, run_job: Callable[[Job], Awaitable[Document]], notify: Notify
+    ) -> None:
         self._options = plan.options
         self._folder, self._state = folder, folder.state
-        self._run_job, self._say = run_job, say
+        self._run_job, self._notify = run_job, notify
         self.data = DataPlan(plan, folder.state)
         self.key = dict(self.data.key)
         self.users = {key: case for case, key in self.key.items()}
         """For each table key, one variant that uses the table."""
-        self._told: set[str] = set()
+        self._announced: set[str] = set()
 
     async def drop_earlier(self, config_of: Callable[[Case], Config]) -> None:
         """Drop the tables that an earlier release has loaded for these variants. No variant has their keys, because
@@ -92,16 +94,18 @@ class Tables:
         )
 
     def _announce_users_tables(self, case: Case, config: Config) -> None:
-        if self.key[case] in self._told:
+        if self.key[case] in self._announced:
             return
-        self._told.add(self.key[case])
+        self._announced.add(self.key[case])
         names = sorted(lifecycle_for(config).tables)
         line = f"using your {printable(', '.join(names), 400) or _tables_text(case, config.text('table'))}"
         if size := {name: text for name, text in config.everything().items() if config.origin(name) == USERS_TABLES}:
             line += f" with {printable(name_of(size), 400)}"
-        self._say(f"{line}; each run finds the changes of those before it" if names or case.may_change_size else line)
+        self._notify(
+            f"{line}; each run finds the changes of those before it" if names or case.may_change_size else line
+        )
         if self._options.reload == "always":
-            self._say("warning: --reload always has no effect on tables that the sweep has not loaded")
+            self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _share_or_free_names(self, case: Case, config: Config) -> None:
         """Share or drop tables with the same names that another variant has loaded into this variant's database.
@@ -118,7 +122,7 @@ class Tables:
             if not await asyncio.to_thread(has_table, case, config, self._state.table_name(table)):
                 continue
             if own is None and self.data.group[other] == self.data.group[case] and other.layout == case.layout:
-                self._say("another address of this database has the scenario's tables already, so both share them")
+                self._notify("another address of this database has the scenario's tables already, so both share them")
                 self.key |= {each: key for each in self.key if self.key[each] == self.key[case]}
             else:
                 await self.drop(other, other.config)
@@ -134,12 +138,12 @@ class Tables:
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
         config = with_default_table(writable(config), table, _SWEEP)
-        self._say(f"dropping the {_tables_text(case, table)}")
+        self._notify(f"dropping the {_tables_text(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
-        dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, say=self._say)
+        dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, notify=self._notify)
         lines = str(dropped).splitlines()
         for remark in lines if case.table_names or case.has_unnamed_tables else lines[1:]:
-            self._say(remark)
+            self._notify(remark)
 
     def forget(self, case: Case) -> None:
         """Remove a variant's table from the sweep's state, without dropping it."""
@@ -155,9 +159,9 @@ class Tables:
         """Load a workload class's fixed table. The sweep may not drop it, so the records are rewritten for each run."""
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
-        if name not in self._told:
-            self._told.add(name)
-            self._say(f"{name}, which the sweep does not drop")
+        if name not in self._announced:
+            self._announced.add(name)
+            self._notify(f"{name}, which the sweep does not drop")
         if workload.operation_names(Phase.LOAD):
             await self._run_load(case, Job.of("load", case.database, for_load(config)))
 
@@ -175,7 +179,7 @@ class Tables:
                 with suppress(LoadComplete):
                     await self._run_load(case, await asyncio.to_thread(resumed_job, database, config))
             except UsageError as error:  # the sweep owns the table, so it may drop it
-                self._say(f"its load cannot be continued, so it begins again ({error})")
+                self._notify(f"its load cannot be continued, so it begins again ({error})")
                 await self._drop(case, config)
             else:
                 return
@@ -183,7 +187,7 @@ class Tables:
 
     async def _run_load(self, case: Case, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
-        self._say(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
+        self._notify(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
         document = await self._run_job(job)
         if script_errors := filter_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)

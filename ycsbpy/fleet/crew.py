@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.fleet.member import Link
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -46,13 +46,13 @@ _GIVE_UP_S = 10.0
 
 
 class WorkerPool:
-    """Coordinates the workers of one job, each of which runs one shard. Their status lines go to ``say``."""
+    """Coordinates the workers of one job, each of which runs one shard. Their status lines go to ``notify``."""
 
     def __init__(
-        self, links: Sequence[Link], running: RunningJob, say: Say, now_s: Callable[[], float] = time.monotonic
+        self, links: Sequence[Link], running: RunningJob, notify: Notify, now_s: Callable[[], float] = time.monotonic
     ) -> None:
         self._running = running
-        self._say = say
+        self._notify = notify
         self._now_s = now_s
         self._workers = [WorkerState(Shard(index, len(links)), link, now_s()) for index, link in enumerate(links)]
         self._news = asyncio.Event()
@@ -255,7 +255,7 @@ class WorkerPool:
         running = self._running
         match message := messages.unpack(data):
             case messages.Line(text):
-                self._say(text)
+                self._notify(text)
             case messages.Noticed(problem):
                 (self._live or running.observer).problem(problem)
             case messages.Tick() if self._live is not None:

@@ -48,7 +48,7 @@ class Live:
         self._order = order
         self._workers = workers
         self._target: float | None = None
-        self._told: set[str] = set()
+        self._reported_problems: set[str] = set()
         self._unmeasured: dict[WorkerState, Progress] = {}
         self._window, self._window_inner = SeriesSum(), SeriesSum()
         self._stores: list[dict[int, StoreWindow]] = []
@@ -58,8 +58,8 @@ class Live:
 
     def problem(self, problem: Problem) -> None:
         """Report a worker's problem, unless a similar problem was already reported."""
-        if (pattern := without_counts(problem)) not in self._told:
-            self._told.add(pattern)
+        if (pattern := without_counts(problem)) not in self._reported_problems:
+            self._reported_problems.add(pattern)
             self._order.observer.problem(problem)
 
     def add(self, worker: WorkerState, tick: Tick) -> None:

@@ -59,8 +59,8 @@ class Worker:
         self._order: asyncio.Queue[messages.Order | None] = asyncio.Queue()
         self._steps: asyncio.Queue[tuple[messages.RunStep, StopSignal] | None] = asyncio.Queue()
         self._stop_of_step = StopSignal()
-        self._start = _StartByParent(self._tell)
-        self._reporter = _Reporter(self._tell, self._start)
+        self._start = _StartByParent(self._send_message)
+        self._reporter = _Reporter(self._send_message, self._start)
 
     def receive(self, data: bytes) -> None:
         """Handle a message from the parent process."""
@@ -89,21 +89,21 @@ class Worker:
         heartbeats = asyncio.create_task(self._stay_alive())
         try:
             if (order := await self._order.get()) is not None:
-                self._tell(messages.Result(_without_sent_windows(await self._run_job(order))))
+                self._send_message(messages.Result(_without_sent_windows(await self._run_job(order))))
         except Exception as error:  # noqa: BLE001  the parent reports it
-            self._tell(messages.Failed(_sendable(error)))
+            self._send_message(messages.Failed(_sendable(error)))
         finally:
             heartbeats.cancel()
 
-    def _tell(self, message: messages.ToParent) -> None:
+    def _send_message(self, message: messages.ToParent) -> None:
         self._send(messages.pack(message))
 
-    def _say(self, line: str) -> None:
-        self._tell(messages.Line(line))
+    def _notify(self, line: str) -> None:
+        self._send_message(messages.Line(line))
 
     async def _stay_alive(self) -> None:
         while True:
-            self._tell(messages.Alive())
+            self._send_message(messages.Alive())
             await asyncio.sleep(_ALIVE_S)
 
     async def _run_job(self, order: messages.Order) -> Document:
@@ -119,7 +119,7 @@ class Worker:
             job = replace(job, search=partial(self._run_steps, job))
         check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
         await self.stop.unless_requested(self._start.meet(0))
-        return await run_job_async(job, observer=self._reporter, say=self._say, stop=self.stop, start=self._start)
+        return await run_job_async(job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._start)
 
     async def _run_steps(self, job: Job, run: PhaseRunner, order: PhaseOrder) -> Summary:
         """Run the steps that the parent's capacity search requests. The driver stays open between steps."""
@@ -133,10 +133,10 @@ class Worker:
                     self._start.first_ns = None
                     summary = await run(replace(order, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._tell(messages.Failed(_sendable(error), is_of_step=True))
+                self._send_message(messages.Failed(_sendable(error), is_of_step=True))
             else:
                 document = _without_sent_windows(job.document((summary,)))
-                self._tell(messages.Result(document, is_of_step=True, stop_reason=self.stop.reason))
+                self._send_message(messages.Result(document, is_of_step=True, stop_reason=self.stop.reason))
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
@@ -197,13 +197,13 @@ def _pass_on(source: StopSignal, target: StopSignal) -> None:
 class _StartByParent(CommonStart):
     """Synchronizes the start of each phase with the other workers, through the parent process."""
 
-    def __init__(self, tell: Callable[[messages.ToParent], None]) -> None:
+    def __init__(self, send: Callable[[messages.ToParent], None]) -> None:
         self.late_ns = 0
         self.start_ns = 0
         """The common start time of the latest phase."""
         self.first_ns: int | None = None
         """The common start time of the first measured phase, which is the origin of the parent's timeline."""
-        self._tell = tell
+        self._send = send
         self._response: asyncio.Future[Any] | None = None
 
     def handle_response(self, message: messages.Proceed | messages.StartAt) -> None:
@@ -213,7 +213,7 @@ class _StartByParent(CommonStart):
 
     async def _request(self, request: messages.Waiting | messages.Ready) -> Any:
         self._response = asyncio.get_running_loop().create_future()
-        self._tell(request)
+        self._send(request)
         return await self._response
 
     async def meet(self, value: object) -> tuple[Any, ...]:
@@ -243,8 +243,8 @@ class _Reporter(NullObserver):
     """Sends the worker's progress and histograms to the parent each second. Acts as the job's observer and as a window
     sink."""
 
-    def __init__(self, tell: Callable[[messages.ToParent], None], start: _StartByParent) -> None:
-        self._tell = tell
+    def __init__(self, send: Callable[[messages.ToParent], None], start: _StartByParent) -> None:
+        self._send = send
         self._start = start
         self.sends_statements = False
         """Whether progress messages include per-statement counts. These are large, and only a capacity search needs
@@ -284,7 +284,7 @@ class _Reporter(NullObserver):
         if not self.sends_statements:
             calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}
         exact, self._exact = self._exact, None
-        self._tell(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), exact))
+        self._send(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), exact))
 
     def problem(self, problem: Problem) -> None:
-        self._tell(messages.Noticed(problem))
+        self._send(messages.Noticed(problem))

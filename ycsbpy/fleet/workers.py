@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.fleet.crew import WorkerPool
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import JobExecutor, Say
+    from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
@@ -43,21 +43,21 @@ def on_workers(where: str | None) -> JobExecutor:
     ``None``, the scenario's ``workers`` property applies.
     """
 
-    async def run_job(job: Job, *, say: Say = lambda _: None, **options: Any) -> Document:
+    async def run_job(job: Job, *, notify: Notify = lambda _: None, **options: Any) -> Document:
         workers = workers_for(job, where)
 
         def notify_and_record(line: str) -> None:
-            workers.said.add(line)
-            say(line)
+            workers.shown_lines.add(line)
+            notify(line)
 
         try:
-            return await run_job_async(job, say=notify_and_record, workers=workers, **options)
+            return await run_job_async(job, notify=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if workers.where != AUTO or job.command != "run" or workers.pool is None or workers.pool.has_started:
                 raise
-            say("warning: several processes could not begin, so one tries")
+            notify("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
-        document = await run_job_async(job, say=say, **options)
+        document = await run_job_async(job, notify=notify, **options)
         return revised(document, warnings=(*other_warnings(document), warning))
 
     return run_job
@@ -94,7 +94,7 @@ class _Workers:
     """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``Workers``."""
 
     where: str
-    said: set[str] = field(default_factory=set)
+    shown_lines: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
 
@@ -128,14 +128,14 @@ class _Workers:
         packed = _pack_job(job)
         if not self.are_remote:
             links = await stack.enter_async_context(local_workers(count))
-        pool = self.pool = WorkerPool(links[:count], running, partial(self._say_once, running))
+        pool = self.pool = WorkerPool(links[:count], running, partial(self._notify_once, running))
         stack.push_async_callback(pool.close)
         await pool.begin(packed)
         return pool
 
-    def _say_once(self, running: RunningJob, line: str) -> None:
-        if line not in self.said:
-            running.say(line)
+    def _notify_once(self, running: RunningJob, line: str) -> None:
+        if line not in self.shown_lines:
+            running.notify(line)
 
     def _with_work(self, running: RunningJob, count: int) -> int:
         """Limit the worker count so that each worker gets at least one client and one operation."""
@@ -163,7 +163,7 @@ def _automatic_count(running: RunningJob, database: Database) -> int:
     except UsageError as error:
         running.warn(f"{error}, so one process runs it")
         return 1
-    running.say(f"--workers auto: {count} processes")
+    running.notify(f"--workers auto: {count} processes")
     return count
 
 
@@ -219,7 +219,7 @@ async def _load_first(job: Job, running: RunningJob) -> None:
     """Load the records into a cluster that was started for this run. Workers cannot detect that the cluster is new."""
     if not job.workload.operation_names(Phase.LOAD):
         return
-    running.say("loading the records first, unmeasured")
+    running.notify("loading the records first, unmeasured")
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
     load = Job.of("load", job.database, config, workload=job.workload if job.has_workload_object else None)
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))

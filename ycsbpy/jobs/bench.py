@@ -37,7 +37,7 @@ if TYPE_CHECKING:
         YcsbpyError,
     )
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Job, JobExecutor, Say
+    from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
 
 __all__ = ["run_job", "run_job_async", "verdict"]
@@ -47,7 +47,7 @@ def run_job(
     job: Job,
     *,
     observer: Observer | None = None,
-    say: Say = lambda _: None,
+    notify: Notify = lambda _: None,
     stop: StopSignal | None = None,
     executor: JobExecutor | None = None,
 ) -> Document:
@@ -58,16 +58,16 @@ def run_job(
     """
     stop, loop = stop or StopSignal(), JobLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
-        say(start_text(start_ns))
-    with stopped_by_signals(loop, stop, say):
-        return run_and_close(loop, (executor or run_job_async)(job, observer=observer, say=say, stop=stop))
+        notify(start_text(start_ns))
+    with stopped_by_signals(loop, stop, notify):
+        return run_and_close(loop, (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop))
 
 
 async def run_job_async(
     job: Job,
     *,
     observer: Observer | None = None,
-    say: Say = lambda _: None,
+    notify: Notify = lambda _: None,
     stop: StopSignal | None = None,
     start: CommonStart | None = None,
     workers: Workers | None = None,
@@ -79,7 +79,7 @@ async def run_job_async(
     """
     observers = Observers(observer or NullObserver(), job.journal)
     running = RunningJob(
-        job, observers, say, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
+        job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )
     reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
@@ -92,13 +92,13 @@ async def _run_steps(running: RunningJob, workers: Workers | None, stack: AsyncE
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.are_remote
     database = check_job(job, running.warn_once, is_local=not is_remote, has_client=running.is_worker)
-    running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.say))
+    running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.notify))
     needs_database = not (is_remote and database.is_named)
     if needs_database:
-        await stack.enter_async_context(found(job, database, running.say))
+        await stack.enter_async_context(found(job, database, running.notify))
         running.cluster = database.cluster_info
     if database.choice.reason:
-        running.say(f"driver {database.choice.name}: {database.choice.reason}")
+        running.notify(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())
     connecting = connect if needs_database else connect_if_possible
     ready = await stop.unless_requested(connecting(running, database, connection))

@@ -56,7 +56,7 @@ async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
         return
     try:
         with reading_the_leader():
-            proof = await running.stop.unless_requested(job.workload.check_table(driver, running.say))
+            proof = await running.stop.unless_requested(job.workload.check_table(driver, running.notify))
         if proof is None:
             raise Interrupted("the checks were interrupted")
     except DataIntegrityError as error:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
 
 __all__ = ["connected"]
 
@@ -23,7 +23,7 @@ __all__ = ["connected"]
 async def connected(
     name: str,
     config: Config,
-    say: Say,
+    notify: Notify,
     *,
     may_start: bool = True,
     guarded: bool = True,
@@ -40,10 +40,10 @@ async def connected(
     """
     database = database_of(name, config, like).for_other_loop()
     database.driver_to_check()
-    async with database.found(say, may_start=may_start):
+    async with database.found(notify, may_start=may_start):
         driver = database.driver()
-        async with opened(driver, say) if database.given is None else nullcontext():
+        async with opened(driver, notify) if database.given is None else nullcontext():
             if guarded:
-                await database.check_calls(say)
+                await database.check_calls(notify)
             on_open(database)
             yield driver

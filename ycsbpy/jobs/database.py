@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config, TikvSettings
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Intent, Watcher
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
 
@@ -103,7 +103,7 @@ class Database:
         """Return a driver for offline validation, or ``None`` if none can be created yet."""
         return self.driver()
 
-    def check_job(self, job: Job, warn: Say) -> None:
+    def check_job(self, job: Job, warn: Notify) -> None:
         """Raise ``UsageError`` if this kind of database does not support the job."""
         if job.splits:
             raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
@@ -129,7 +129,7 @@ class Database:
     # -- reading
 
     @asynccontextmanager
-    async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
+    async def found(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         """Discover the database, or start one for the duration of the context.
 
         Raises ``NoClusterError`` if there is none and ``may_start`` is false.
@@ -141,19 +141,19 @@ class Database:
         """Reject a job that would harm the database, and stop the job if it becomes harmful within the context."""
         yield
 
-    async def check_calls(self, say: Say) -> None:
+    async def check_calls(self, notify: Notify) -> None:
         """Raise ``UsageError`` if even reading the table would harm the database."""
 
-    def check_writes(self, say: Say, table: str = "") -> None:
+    def check_writes(self, notify: Notify, table: str = "") -> None:
         """Raise ``UsageError`` if writes would harm the database. ``table`` overrides the configured table."""
 
-    async def check_splits(self, say: Say) -> None:
+    async def check_splits(self, notify: Notify) -> None:
         """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
     def check_beside(self, others: Iterable[Database]) -> None:
         """Raise ``UsageError`` if commands on this database would interfere with commands on any of ``others``."""
 
-    async def check_drop(self, say: Say) -> None:
+    async def check_drop(self, notify: Notify) -> None:
         """Raise ``UsageError`` if deleting the table would harm the database."""
 
     def drop_prompt(self, *, all_keys: bool) -> str:
@@ -164,9 +164,9 @@ class Database:
     # -- writing
 
     @asynccontextmanager
-    async def ready_to_drop(self, say: Say) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    async def ready_to_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
         """Yield an open driver that can drop the table, and the configuration that identifies the table's keys."""
-        async with opened(self.driver(), say) if self.given is None else nullcontext():
+        async with opened(self.driver(), notify) if self.given is None else nullcontext():
             yield self.driver(), self.config
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:

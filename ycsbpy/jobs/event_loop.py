@@ -15,7 +15,7 @@ import uvloop
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine, Iterator
 
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.runner.stop import StopSignal
 
 __all__ = ["JobLoop", "run_and_close", "run_blocking", "stopped_by_signals"]
@@ -109,7 +109,7 @@ def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] |
 
 
 @contextmanager
-def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, say: Say) -> Iterator[None]:
+def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, notify: Notify) -> Iterator[None]:
     """Turn Ctrl-C, SIGTERM and SIGHUP into stop requests within the context. Under ``nohup``, SIGHUP stays ignored.
 
     The context must cover the event loop's startup and shutdown, which an exception from a signal handler would break.
@@ -130,9 +130,9 @@ def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, say: S
         with suppress(OSError):  # the terminal may be gone
             if again:
                 last_resort = " (interrupt again to exit without a report)" if stop.last_resort else ""
-                say(f"giving up the operations in flight{last_resort} …")
+                notify(f"giving up the operations in flight{last_resort} …")
             else:
-                say("stopping; waiting for the operations in flight (interrupt again to abandon them) …")
+                notify("stopping; waiting for the operations in flight (interrupt again to abandon them) …")
 
     previous = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)}
     if previous[signal.SIGHUP] is signal.SIG_IGN:

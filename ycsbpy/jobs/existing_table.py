@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.tables.description import Manifest
     from ycsbpy.tables.table import Table
 
@@ -63,7 +63,7 @@ def unread(config: Config, error: Exception) -> Config:
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
 
-def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | None = None) -> Undeleted:
+def undeleted(database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None) -> Undeleted:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
     ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is left.
@@ -72,7 +72,7 @@ def undeleted(database: str, config: Config, say: Say, *, driver: DriverBase | N
     if not uses_metadata(database, config, driver):
         return everything
     return query_table(
-        database, config, driver, lambda opened, table: undeleted_records(opened, table, config, say), everything
+        database, config, driver, lambda opened, table: undeleted_records(opened, table, config, notify), everything
     )
 
 

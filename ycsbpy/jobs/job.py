@@ -39,9 +39,9 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Completion", "Job", "JobExecutor", "Say"]
+__all__ = ["Completion", "Job", "JobExecutor", "Notify"]
 
-Say = Callable[[str], None]
+Notify = Callable[[str], None]
 """A callback that shows a status message to the user."""
 
 JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
 
 __all__ = ["check_driver", "check_job", "intent_of"]
 
@@ -34,7 +34,7 @@ _HASH_DIGITS = 19
 
 
 def check_job(
-    job: Job, warn: Say, *, is_local: bool = True, has_client: bool = False, is_dry_run: bool = False
+    job: Job, warn: Notify, *, is_local: bool = True, has_client: bool = False, is_dry_run: bool = False
 ) -> Database:
     """Validate a job without connecting, and return its ``Database``.
 
@@ -86,7 +86,7 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
         capabilities.check_job(driver, intent)
 
 
-def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
+def intent_of(job: Job, warn: Notify, *, is_new: bool) -> Intent:
     """Summarise what the job will do, for the database's checks. In a new database, a run loads the records first."""
     loads = job.command == "load" or is_new or bool(job.preload)
     operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
@@ -111,7 +111,7 @@ def intent_of(job: Job, warn: Say, *, is_new: bool) -> Intent:
     return lifecycle_for(job.workload).complete_intent(intent)
 
 
-def _check_dropdata(job: Job, warn: Say) -> None:
+def _check_dropdata(job: Job, warn: Notify) -> None:
     if job.drops and (not job.settings.shard.is_whole or job.config.integer("insertstart")):
         raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
     if job.command != "load" and replace(job, command="load").drops:

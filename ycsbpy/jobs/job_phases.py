@@ -71,7 +71,7 @@ async def run_phases(
                 await _load_first(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             share = running.start.share if running.is_worker and running.start is not None else None
-            await stop.unless_requested(lifecycle_for(workload).begin_run(job, driver, table, running.say, share))
+            await stop.unless_requested(lifecycle_for(workload).begin_run(job, driver, table, running.notify, share))
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)
@@ -82,10 +82,10 @@ async def run_phases(
             client = driver if files.history is None else files.history.recorded(driver)
             refused = RefusedCalls(table, stop)
             observer = running.observer if checkpointer is None else Observers(running.observer, checkpointer, refused)
-            sinks = job.journal.following(files.sinks, measured, running.document(), running.say)
+            sinks = job.journal.following(files.sinks, measured, running.document(), running.notify)
             async with steps_in_order(running, workload):
                 summary = await job.measure(
-                    PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start, running.say)
+                    PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start, running.notify)
                 )
             running.phases.append(summary)
             running.ran = True
@@ -102,7 +102,7 @@ async def _end_load(running: RunningJob, summary: Summary, refused: RefusedCalls
         await checkpointer.end(summary)
         refused.check(summary)
         if summary.accounting.ok == summary.accounting.planned:
-            await running.stop.unless_requested(checkpointer.ensure_stored(running.say, running.warn))
+            await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
     elif has_problem(summary.problems, Kind.CONNECTIONS_LOST):
         text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
         running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
@@ -114,11 +114,11 @@ async def _load_first(
     """Load the records that a run needs, without measuring the load."""
     load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
     plan = with_steps(plan, load)
-    running.say(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
+    running.notify(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
     async with steps_in_order(running, load):
         await _run_unmeasured(running, plan, load, driver, clock)
     if not running.stop.reason:
-        await running.stop.unless_requested(lifecycle_for(load).finish_load(driver, None, running.say))
+        await running.stop.unless_requested(lifecycle_for(load).finish_load(driver, None, running.notify))
 
 
 async def _run_unmeasured(
@@ -128,7 +128,7 @@ async def _run_unmeasured(
     is_load = plan.phase == Phase.LOAD
     start = None if is_load else running.start
     summary = await run_phase(
-        plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, say=running.say
+        plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, notify=running.notify
     )
     if script_errors := filter_script_errors(summary.problems):
         if is_load:
@@ -159,7 +159,7 @@ async def _begin_keeping_progress(running: RunningJob, workload: Workload, table
     if can_find_holes(job.config, workload) or checkpointer.has_log or checkpointer.needs_quiet:
         table.load = checkpointer.failover_watch
     if table.uses_metadata:
-        await running.stop.unless_requested(checkpointer.begin(job.seed, running.say, running.warn))
+        await running.stop.unless_requested(checkpointer.begin(job.seed, running.notify, running.warn))
     return checkpointer
 
 
@@ -168,7 +168,7 @@ async def _fill_holes(
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
     job = running.job
-    refill = await running.stop.unless_requested(plan_refill(job, driver, table, checkpointer, running.say))
+    refill = await running.stop.unless_requested(plan_refill(job, driver, table, checkpointer, running.notify))
     if refill is None:
         return
     running.warn(
@@ -190,7 +190,7 @@ async def finish_files(running: RunningJob, files: Recording, summary: Summary) 
     with running.stop.listening(lambda: files.give_up() if running.stop.forced else None):
         finished = await asyncio.to_thread(files.finish, summary)
     for line in finished.written:
-        running.say(line)
+        running.notify(line)
     for line in finished.warnings:
         running.warn(line)
     running.problems += map(not_written, finished.problems)

@@ -63,11 +63,11 @@ class Journal(NullObserver):
         self._events: dict[ClusterEvent, None] = {}
         self._new_windows: list[Window] = []
 
-    def following(self, sinks: Sinks, plan: PhasePlan, document: Document, say: Callable[[str], None]) -> Sinks:
+    def following(self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]) -> Sinks:
         """Attach the journal to a phase, and return ``sinks`` with it added. ``document`` is the report so far."""
         if not self._candidate_paths:
             return sinks
-        self._plan, self._document, self._say = plan, document, say
+        self._plan, self._document, self._notify = plan, document, notify
         return replace(sinks, windows=(*sinks.windows, self))
 
     def begin(self, started_wall_ns: int) -> None:
@@ -93,7 +93,7 @@ class Journal(NullObserver):
         if progress.elapsed_ns < self._due_ns or (self._saving is not None and not self._saving.done()):
             return
         if self._saving is not None and (reason := self._saving.exception() or self._saving.result()):
-            self._say(f"warning: results are no longer saved during the run, only at its end: {reason}")
+            self._notify(f"warning: results are no longer saved during the run, only at its end: {reason}")
             self._thread = None
             return
         self._due_ns = progress.elapsed_ns + min(_EVERY_NS, progress.elapsed_ns * 3 // 4)

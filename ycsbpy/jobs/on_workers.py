@@ -65,7 +65,7 @@ async def connect_if_possible(running: RunningJob, database: Database, stack: As
     if job.completion is None and not job.drops:
         return None
     try:
-        await stack.enter_async_context(database.found(running.say, may_start=False))
+        await stack.enter_async_context(database.found(running.notify, may_start=False))
         return await connect(running, database, stack)
     except (ClusterError, DriverError) as error:
         if job.command == "load" or job.completion is None:
@@ -82,16 +82,18 @@ async def prepare_for_workers(running: RunningJob, database: Database, ready: Re
     job = running.job
     if job.drops and ready.table is not None:
         await check_server(running, database, ready, stack)
-        await drop_data(job, ready.table, running.say)
+        await drop_data(job, ready.table, running.notify)
     elif job.command == "load" and ready.table is not None and database.capabilities.has_server:
-        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, ready.driver, running.stop, running.say)
+        await try_clients(
+            phase_plans(job, load_first=False)[-1], job.workload, ready.driver, running.stop, running.notify
+        )
 
 
 async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Recording) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = replace(running.job, phase_runner=workers.run_phase)
     plan = phase_plans(job, load_first=False)[-1]
-    sinks = job.journal.following(files.sinks, plan, replace(running.document(), driver={}), running.say)
+    sinks = job.journal.following(files.sinks, plan, replace(running.document(), driver={}), running.notify)
     with closing(SystemClock()) as clock, suppress(Interrupted):
         order = PhaseOrder(plan, job.workload, None, clock, running.stop, running.observer, sinks)
         running.phases.append(await job.measure(order))

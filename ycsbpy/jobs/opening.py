@@ -15,7 +15,7 @@ from ycsbpy.runner.blocking import to_its_end
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.problems import Problem
 
 __all__ = ["finish_cancelling", "opened"]
@@ -25,10 +25,10 @@ CLOSE_S = 5.0
 
 
 @asynccontextmanager
-async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None) -> AsyncIterator[None]:
+async def opened(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
     if reports_waits_to := capabilities_of(driver).reports_waits_to:
-        reports_waits_to(driver, say)
+        reports_waits_to(driver, notify)
     try:
         if isinstance(driver, SyncDriver):
             await to_its_end(driver.open)
@@ -36,7 +36,7 @@ async def opened(driver: Driver | SyncDriver, say: Say, warn: Say | None = None)
             await driver.open()
         yield
     finally:
-        warn = warn or (lambda line: say(f"warning: {line}"))
+        warn = warn or (lambda line: notify(f"warning: {line}"))
         try:
             await finish_cancelling(driver, lambda problem: warn(str(problem)))
         finally:
@@ -51,7 +51,7 @@ async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Probl
         report(problem)
 
 
-async def _close(driver: Driver | SyncDriver, warn: Say) -> None:
+async def _close(driver: Driver | SyncDriver, warn: Notify) -> None:
     """Close a driver. If that hangs or fails, only warn, so that the results are not lost."""
     closing = _on_daemon(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
     await asyncio.wait([closing], timeout=CLOSE_S)

@@ -56,7 +56,7 @@ async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder)
     try:
         for kind, size in zip(load.kinds, load.sizes, strict=True):
             if running.job.command == "load":
-                running.say(f"{size.name}: {counted(size.records, 'record')} …")
+                running.notify(f"{size.name}: {counted(size.records, 'record')} …")
             is_complete = await order.run_step(kind)
             if kind == load.kinds[-1]:
                 return
@@ -88,7 +88,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
         running.problems.append(problem)
     if await running.agree(problem is None) and isinstance(checkpointer, StepCheckpointer):
         await checkpointer.finish()
-        await running.stop.unless_requested(checkpointer.ensure_stored(running.say, running.warn))
+        await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
 
 
 async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
@@ -106,7 +106,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
         try:
-            await lifecycle.finish_load(driver, table, running.say)
+            await lifecycle.finish_load(driver, table, running.notify)
         except ClusterError as error:
             if not lifecycle.can_retry_finish():
                 return failure(error)
@@ -120,7 +120,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
 
     try:
         if has_log and table is not None:
-            finishing = retry_after_outage(attempt, table, running.job.config, running.say)
+            finishing = retry_after_outage(attempt, table, running.job.config, running.notify)
         else:
             finishing = attempt()
         problem = await running.stop.unless_requested(finishing)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import Ready
 
@@ -47,7 +47,7 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
     job, driver, table, heartbeat = running.job, ready.driver, ready.table, None
     lifecycle = lifecycle_for(job.workload)
     if table is not None and job.drops:
-        await drop_data(job, table, running.say)
+        await drop_data(job, table, running.notify)
     if table is not None and job.writes:
         stack.push_async_callback(lifecycle.end_writes, table)
         heartbeat = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
@@ -55,18 +55,18 @@ async def _prepare(running: RunningJob, database: Database, ready: Ready, stack:
         await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
         await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
     if job.command == "load" or ready.is_new:
-        await lifecycle.begin_load(job, driver, table, running.say)
+        await lifecycle.begin_load(job, driver, table, running.notify)
     await database.prepare(running, driver)
     return heartbeat
 
 
-async def drop_data(job: Job, table: Table, say: Say) -> None:
+async def drop_data(job: Job, table: Table, notify: Notify) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh()
-    for line in f"dropdata: {await Deletion(with_metadata, job.config, say).run()}".splitlines():
-        say(line)
+    for line in f"dropdata: {await Deletion(with_metadata, job.config, notify).run()}".splitlines():
+        notify(line)
     await table.refresh()
 
 
@@ -76,10 +76,10 @@ async def _conclude(running: RunningJob, ready: Ready, heartbeat: Heartbeat | No
     problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
         check = LoadCheck(job, ready.driver, table, running.checkpointer, summary)
-        await stop.unless_requested(check.run(heartbeat, running.say))
+        await stop.unless_requested(check.run(heartbeat, running.notify))
         problem = check.problem()
     if problem is not None:
         running.problems.append(problem)
     await finish_load(running, ready.driver, table, summary)
     if job.command == "load" and table is not None:
-        await stop.unless_requested(analyze(table, job.config, running.say, running.warn))
+        await stop.unless_requested(analyze(table, job.config, running.notify, running.warn))

@@ -86,7 +86,7 @@ class Prober(NullObserver):
 async def _can_open(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
     """Return whether a new driver can connect and gets a response to its first request."""
     try:
-        async with opened(new_driver(), say=lambda _: None):
+        async with opened(new_driver(), notify=lambda _: None):
             return True
     except (YcsbpyError, OSError):
         return False

@@ -17,7 +17,7 @@ from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.summary import Summary
@@ -43,7 +43,7 @@ class RunningJob:
 
     job: Job
     observer: Observer
-    say: Say
+    notify: Notify
     stop: StopSignal
     start: CommonStart | None = None
     is_worker: bool = False
@@ -79,7 +79,7 @@ class RunningJob:
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""
         self.warnings.append(line)
-        self.say(f"warning: {safe_text(line)}")
+        self.notify(f"warning: {safe_text(line)}")
 
     def warn_once(self, line: str) -> None:
         """Show and record a warning, unless the same warning was already given."""

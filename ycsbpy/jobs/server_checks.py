@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
@@ -59,13 +59,13 @@ class Ready(NamedTuple):
 
 
 @asynccontextmanager
-async def found(job: Job, database: Database, say: Say) -> AsyncIterator[None]:
+async def found(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
     refusal = None if job.completion is None else job.completion.otherwise
     may_start = job.settings.shard.is_whole and not job.existing_data and refusal is None
     async with AsyncExitStack() as stack:
         try:
-            await stack.enter_async_context(database.found(say, may_start=may_start))
+            await stack.enter_async_context(database.found(notify, may_start=may_start))
         except NoClusterError as error:
             raise refusal or error from None
         yield
@@ -108,7 +108,7 @@ async def _check_exists(table: Table) -> None:
 async def _open(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
     driver = database.driver()
     if database.given is None:
-        await stack.enter_async_context(opened(driver, running.say, running.warn))
+        await stack.enter_async_context(opened(driver, running.notify, running.warn))
     stack.push_async_callback(finish_cancelling, driver, running.problems.append)
     running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
@@ -151,7 +151,7 @@ async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> No
     """
     job = running.job
     if job.settings.shard.is_whole:
-        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.say)
+        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.notify)
 
 
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:
@@ -173,7 +173,7 @@ async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver,
         workload, line = await on_remaining(job, running.report, driver, table)
         if line:
             running.warnings.append(line)
-            running.say(line)
+            running.notify(line)
     elif job.left_out and isinstance(workload, CoreWorkload):
         workload = on_records(workload, records_of(workload), job.left_out)
     if job.follows_properties and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
@@ -204,7 +204,7 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
         "(insertfrom=recordcount writes over them)"
     )
     running.warnings.append(line)
-    running.say(line)
+    running.notify(line)
     return keep_given_table(workload, workload.with_inserts_from(free))
 
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Watcher
     from ycsbpy.jobs.database import Database
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.server_facts import Probe
     from ycsbpy.measure.summary import Summary
@@ -34,7 +34,7 @@ _BEFORE_START_S = 3.0
 
 
 @asynccontextmanager
-async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[Observer]:
+async def with_metrics(observer: Observer, job: Job, notify: Notify) -> AsyncIterator[Observer]:
     """Serve live metrics over HTTP within the context, if the job is configured to."""
     if job.outputs.metrics is None:
         yield observer
@@ -44,7 +44,7 @@ async def with_metrics(observer: Observer, job: Job, say: Say) -> AsyncIterator[
     host, port = job.outputs.metrics
     metrics = Metrics(job.slos)
     async with serving(metrics, host, port) as address:
-        say(f"metrics: {address}")
+        notify(f"metrics: {address}")
         yield Observers(observer, metrics)
 
 

@@ -19,18 +19,18 @@ _MAX_CONCURRENT_CALLS = 16
 
 
 @contextmanager
-def telling_time(say: Callable[[str], None], beginning: str, first_pause_s: float) -> Iterator[None]:
+def telling_time(notify: Callable[[str], None], beginning: str, first_pause_s: float) -> Iterator[None]:
     """Report the elapsed time at doubling intervals while the ``with`` block is waiting."""
     loop, began_s = asyncio.get_running_loop(), time.monotonic()
     timer: asyncio.TimerHandle
 
-    def tell(last_pause_s: float) -> None:
+    def report(last_pause_s: float) -> None:
         nonlocal timer
-        say(f"{beginning} {time.monotonic() - began_s:.0f} s so far …")
+        notify(f"{beginning} {time.monotonic() - began_s:.0f} s so far …")
         pause_s = min(2 * last_pause_s, _MAX_REPORT_INTERVAL_S)
-        timer = loop.call_later(pause_s, tell, pause_s)
+        timer = loop.call_later(pause_s, report, pause_s)
 
-    timer = loop.call_later(first_pause_s, tell, first_pause_s)
+    timer = loop.call_later(first_pause_s, report, first_pause_s)
     try:
         yield
     finally:
@@ -38,7 +38,7 @@ def telling_time(say: Callable[[str], None], beginning: str, first_pause_s: floa
 
 
 async def run_concurrently(
-    calls: Sequence[Callable[[], Awaitable[object]]], limit: int, say: Callable[[str], None], title: str
+    calls: Sequence[Callable[[], Awaitable[object]]], limit: int, notify: Callable[[str], None], title: str
 ) -> None:
     """Make up to ``limit`` calls at a time, and report how many are done. After an error, no further call starts, but
     the running calls finish, because each may have hours of work behind it. Then the first error is raised."""
@@ -56,7 +56,7 @@ async def run_concurrently(
             done += 1
             if done < len(calls) and time.monotonic() > reported_s + _PROGRESS_INTERVAL_S:
                 reported_s = time.monotonic()
-                say(f"{title}: {done:,} of {len(calls):,} done …")
+                notify(f"{title}: {done:,} of {len(calls):,} done …")
 
     async with asyncio.TaskGroup() as group:
         for _ in range(min(limit, _MAX_CONCURRENT_CALLS)):

@@ -50,7 +50,7 @@ def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
     samples = timeline.samples
     begin_s = samples[0].at_s if samples else 0.0  # PD was not running before the first sample
     end_s = max([samples[-1].at_s if samples else 0.0, *(event.at_s for event in timeline.events)])
-    panels = [*above, *(panel for panel in (regions_panel(timeline), leaders_panel(timeline)) if panel.says_something)]
+    panels = [*above, *(panel for panel in (regions_panel(timeline), leaders_panel(timeline)) if panel.has_variation)]
     if not panels:
         return ""
     return render_chart(

@@ -95,13 +95,13 @@ class ProcessSupervisor:
         """Remove this existing folder or file on exit."""
         there = folder.lstat()
         identity = self._folders[str(folder)] = [there.st_dev, there.st_ino]
-        self._tell({"folder": str(folder), "id": identity})
+        self._notify_reaper({"folder": str(folder), "id": identity})
 
     def keep_files(self) -> None:
         """Do not remove the folders and files registered so far."""
         folders, self._folders = self._folders, {}
         for folder in folders:
-            self._tell({"keep": folder})
+            self._notify_reaper({"keep": folder})
 
     def start(
         self,
@@ -139,14 +139,14 @@ class ProcessSupervisor:
 
         With ``session``, the process and the session that it leads are killed without a grace period.
         """
-        self._tell(_watched(pid, stop_signal=signal.SIGKILL, group=True) if session else _watched(pid))
+        self._notify_reaper(_watched(pid, stop_signal=signal.SIGKILL, group=True) if session else _watched(pid))
 
     def ended(self, child: Child) -> None:
         """Stop tracking a child that has ended."""
         with self._lock:
             if child in self._children:
                 self._children.remove(child)
-        self._tell({"gone": child.pid})
+        self._notify_reaper({"gone": child.pid})
 
     def kill(self) -> None:
         """Kill all children at once. Call ``close`` afterwards."""
@@ -171,7 +171,7 @@ class ProcessSupervisor:
         for path, identity in self._folders.items():
             reaper.remove(path, identity)
         self._folders.clear()
-        self._tell({"done": True})
+        self._notify_reaper({"done": True})
         process, self._reaper = self._reaper, None
         if process is not None:
             assert process.stdin is not None
@@ -179,7 +179,7 @@ class ProcessSupervisor:
                 process.stdin.close()
             process.wait()
 
-    def _tell(self, message: dict[str, Any]) -> None:
+    def _notify_reaper(self, message: dict[str, Any]) -> None:
         with self._lock:
             self._write(message)
 

@@ -87,7 +87,7 @@ class Panel:
     stacked: bool = False
 
     @property
-    def says_something(self) -> bool:
+    def has_variation(self) -> bool:
         """Whether any line changes. Constant values do not need a chart."""
         return any(len(set(line.values)) > 1 for line in self.lines)
 

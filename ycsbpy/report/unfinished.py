@@ -91,7 +91,7 @@ def journal_path_prefixes(report: str) -> list[Path]:
     ]
 
 
-def recovered(name: str, say: Callable[[str], None]) -> str:
+def recovered(name: str, notify: Callable[[str], None]) -> str:
     """Recover a killed run's report if there is one, and return the path that ``ycsbpy report`` should read.
 
     ``name`` is the report that the run should have written, or its journal folder, or empty for the last run without a
@@ -115,7 +115,7 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
         return name
     folder = killed[-1]
     if Path(name).is_file() and _changed_ns(path) > _changed_ns(folder / "document"):
-        say(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
+        notify(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
         return name
     document, target = _read_saved_run(folder), str(_free_name(path if name else Path("run.json")))
     write_somewhere(target, lambda destination: write_document(document, destination))
@@ -123,9 +123,9 @@ def recovered(name: str, say: Callable[[str], None]) -> str:
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
     phase = document.phases[-1]
     if phase.stopped_by == "kill":
-        say(f"incomplete: recovered {seconds(phase.seconds)} of a killed run as {target}{earlier}")
+        notify(f"incomplete: recovered {seconds(phase.seconds)} of a killed run as {target}{earlier}")
     else:
-        say(f"recovered the result of a {document.command} whose output was lost as {target}{earlier}")
+        notify(f"recovered the result of a {document.command} whose output was lost as {target}{earlier}")
     return target
 
 

@@ -120,10 +120,10 @@ def is_too_short(summary: Summary) -> bool:
 
 def shown_findings(summary: Summary) -> list[Finding]:
     """Return the findings that are not already reported as problems, such as a restart or too few clients."""
-    told = {rule for rule, kind in EVENT_KINDS.items() if has_problem(summary.problems, kind)}
+    reported = {rule for rule, kind in EVENT_KINDS.items() if has_problem(summary.problems, kind)}
     if has_problem(summary.problems, Kind.TARGET_MISSED):
-        told.add(FEW_CLIENTS)
-    return [finding for finding in summary.findings if finding.rule not in told]
+        reported.add(FEW_CLIENTS)
+    return [finding for finding in summary.findings if finding.rule not in reported]
 
 
 def shown_breakdowns(summary: Summary) -> list[Breakdown]:

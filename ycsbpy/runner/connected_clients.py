@@ -75,7 +75,7 @@ async def connected_clients(
     adapter: EngineAdapter | None,
     stop: StopSignal,
     sinks: Sinks,
-    say: Callable[[str], None],
+    notify: Callable[[str], None],
     *,
     draws: bool = True,
 ) -> AsyncIterator[ConnectedClients]:
@@ -84,7 +84,7 @@ async def connected_clients(
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
     reason = not_native(driver, workload, plan)
     async with AsyncExitStack() as stack:
-        with telling_time(say, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S):
+        with telling_time(notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S):
             if adapter is not None and not reason:
                 reason = await _connect_engine(clients, adapter, sinks, stack, draws=draws)
             if clients.engine is None:

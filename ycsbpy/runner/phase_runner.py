@@ -38,7 +38,7 @@ class PhaseOrder:
     observer: Observer = field(default_factory=NullObserver)
     sinks: Sinks = field(default_factory=Sinks)
     start: CommonStart | None = None
-    say: Callable[[str], None] = lambda _: None
+    notify: Callable[[str], None] = lambda _: None
 
     def with_observer(self, observer: Observer) -> PhaseOrder:
         """Return a copy with an additional observer."""
@@ -64,5 +64,5 @@ async def run_here(order: PhaseOrder) -> Summary:
         observer=order.observer,
         sinks=order.sinks,
         start=order.start,
-        say=order.say,
+        notify=order.notify,
     )

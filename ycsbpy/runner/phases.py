@@ -69,7 +69,7 @@ async def run_phase(
     observer: Observer | None = None,
     sinks: Sinks | None = None,
     start: CommonStart | None = None,
-    say: Callable[[str], None] = lambda _: None,
+    notify: Callable[[str], None] = lambda _: None,
 ) -> Summary:
     """Run a phase until its operations are done, its time is over, or ``stop`` is requested. Return the summary.
 
@@ -87,7 +87,9 @@ async def run_phase(
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(logging_to(connection_log()))
         adapter = engine_adapter_of(unwrapped(driver))
-        clients = await stack.enter_async_context(connected_clients(plan, workload, driver, adapter, stop, sinks, say))
+        clients = await stack.enter_async_context(
+            connected_clients(plan, workload, driver, adapter, stop, sinks, notify)
+        )
         if connections.cache_warning is not None:
             observer.problem(connections.cache_warning)
         engine = clients.engine
@@ -104,11 +106,11 @@ async def run_phase(
 
 
 async def try_clients(
-    plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, say: Callable[[str], None]
+    plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, notify: Callable[[str], None]
 ) -> None:
     """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
     adapter = engine_adapter_of(unwrapped(driver))
-    async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), say, draws=False) as clients:
+    async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), notify, draws=False) as clients:
         if clients.engine is not None:
             await clients.engine.close()
 

@@ -68,7 +68,7 @@ class Watch:
         self._plan = plan
         self._stop = stop
         self._observer = observer
-        self._told: set[str] = set()
+        self._reported_kinds: set[str] = set()
         self._script_errors = ScriptErrorWatch(in_flight, is_load=plan.phase == Phase.LOAD)
         self._stores = _Stores(observer)
         self._probe = None if unreachable is None else _Probe(unreachable)
@@ -95,13 +95,13 @@ class Watch:
         if self._plan.stops_if_empty and self._is_table_empty(by_kind, begun - ended.done, is_late=is_late):
             self._stop_once(MISSING_RECORDS)
         elif ended.done >= ENOUGH:
-            self._tell_once(missing_records(self._plan, by_kind, so_far=True))
+            self._report_once(missing_records(self._plan, by_kind, so_far=True))
         if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
             if self._script_errors.is_certain(failures, begun, FEW_FAILURES if is_late else ENOUGH_FAILURES):
                 self._stop_once(MISTAKE)
         else:
-            self._tell_once(failed_operations(self._plan, ended, errors, so_far=True))
+            self._report_once(failed_operations(self._plan, ended, errors, so_far=True))
         self._measure_standstill(now_ns, ended, begun)
         self._stores.update(now_ns, [*self._probed_stores(), *lost])
         plan = self._plan
@@ -114,7 +114,7 @@ class Watch:
             and (why := describe_top_retried_error(attempts))
         ):
             until = f"it gives up after {limit_ns / NS_PER_SECOND:g} s" if limit_ns else "it does not give up"
-            self._tell_once(make_problem(Kind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}"))
+            self._report_once(make_problem(Kind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}"))
         if self._stop.reason == INTERRUPT:
             limit_ns = min(limit_ns or PATIENCE_NS, PATIENCE_NS)
         if limit_ns and self._in_vain_ns >= limit_ns:
@@ -152,9 +152,9 @@ class Watch:
         affected = self._affected + self._in_flight
         return [LostStore(store_id, address, self._good_ns, affected) for store_id, address in self._probe.latest()]
 
-    def _tell_once(self, problem: Problem | None) -> None:
-        if problem is not None and problem.kind not in self._told:
-            self._told.add(problem.kind)
+    def _report_once(self, problem: Problem | None) -> None:
+        if problem is not None and problem.kind not in self._reported_kinds:
+            self._reported_kinds.add(problem.kind)
             self._observer.problem(problem)
 
 

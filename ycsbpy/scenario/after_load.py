@@ -23,7 +23,7 @@ _FIRST_PAUSE_S = 5.0
 """The delay before the first progress message for a long-running hook."""
 
 
-async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[[str], None]) -> None:
+async def call_after_load(config: LoadConfig, driver: DriverBase, notify: Callable[[str], None]) -> None:
     """Run the scenario's ``after_load`` hooks. Raises ``RunError`` for a script error, and ``ClusterError`` if the
     database fails."""
     scenario = config.scenario
@@ -34,7 +34,7 @@ async def call_after_load(config: LoadConfig, driver: DriverBase, say: Callable[
 
     for name, step in scenario._after_load_steps.items():
         title = f"after the load: {name}"
-        say(f"{title} …")
+        notify(f"{title} …")
         calls = [partial(call, step, *item) for item in items_of(step, scenario, config)]
-        with telling_time(say, f"{title},", _FIRST_PAUSE_S):
-            await run_concurrently(calls, config.integer("threadcount"), say, title)
+        with telling_time(notify, f"{title},", _FIRST_PAUSE_S):
+            await run_concurrently(calls, config.integer("threadcount"), notify, title)

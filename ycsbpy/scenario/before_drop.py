@@ -117,7 +117,7 @@ async def drop_with_steps(
     config: Config,
     driver: DriverBase,
     drop_tables: Callable[[], Awaitable[None]],
-    say: Callable[[str], None],
+    notify: Callable[[str], None],
 ) -> None:
     """Run the ``before_drop`` hooks and drop the tables. Raises ``RunError`` for a script error, and ``ClusterError``
     if the database fails."""
@@ -130,21 +130,21 @@ async def drop_with_steps(
         if (check_command := capabilities_of(driver).check_command) is not None:
             db.split_script = partial(check_command, driver)
         for name, step in steps.items():
-            say(f"before the drop: {name} …")
+            notify(f"before the drop: {name} …")
             await call_step(db, step, scenario, config)
 
         async def repeat_blocked() -> bool:
             """Retry the statements that a dependency blocked, and return whether any succeeded."""
             blocked, db.blocked = db.blocked, []
             again = replace(step, function=partial(_send_blocked, blocked), arguments=())
-            told = len(db.skipped)
+            skipped_before = len(db.skipped)
             await call_step(db, again, scenario, config)
-            del db.skipped[told:]  # the drop itself has removed those
+            del db.skipped[skipped_before:]  # the drop itself has removed those
             return len(db.blocked) < len(blocked)
 
         await _drop_in_turns(drop_tables, repeat_blocked)
         for reason in db.skipped:
-            say(f"skipped in before_drop: {reason}")
+            notify(f"skipped in before_drop: {reason}")
         if db.blocked:
             raise RunError(
                 f"the tables are dropped, but before_drop has failed: {db.blocked[0].reason}; "

@@ -25,7 +25,7 @@ __all__ = ["run_checks"]
 _FIRST_PAUSE_S = 10.0
 
 
-async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say: Callable[[str], None]) -> str:
+async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, notify: Callable[[str], None]) -> str:
     """Run all of a scenario's consistency checks, and return a one-line summary.
 
     Raises ``DataIntegrityError`` if a check fails, ``ClusterError`` if the data cannot be read, and ``RunError`` if a
@@ -34,10 +34,10 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, say
     passed: list[str] = []
     errors: list[YcsbpyError] = []
     for name, step in scenario.checks.items():
-        say(f"checking {name} …")
+        notify(f"checking {name} …")
         try:
             with (
-                telling_time(say, f"checking {name},", _FIRST_PAUSE_S),
+                telling_time(notify, f"checking {name},", _FIRST_PAUSE_S),
                 unmeasured_db(scenario, config, driver, only_reads=True) as db,
             ):
                 seen = await _call_unless_empty(db, with_parameters(step, scenario, config))

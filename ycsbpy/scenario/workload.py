@@ -93,11 +93,11 @@ class ScenarioWorkload(StepSource, Workload):
             calls[kind] = Performer(step, function, counted, self.seed, phase).execute
         return calls
 
-    async def create_schema(self, driver: DriverBase, say: Callable[[str], None]) -> None:
+    async def create_schema(self, driver: DriverBase, notify: Callable[[str], None]) -> None:
         """Call the functions that create the scenario's tables. Raises ``RunError`` for a script error, and
         ``ClusterError`` if the database fails."""
         for name, step in self.scenario.schema_steps.items():
-            say(f"creating the schema: {name} …")
+            notify(f"creating the schema: {name} …")
             await call_once(step, self.scenario, self.config, driver, only_reads=False)
 
     def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatements | None:

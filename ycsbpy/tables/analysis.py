@@ -24,7 +24,7 @@ _FIRST_S = 2.0
 """The delay before the first progress message while waiting for the statistics."""
 
 
-async def analyze(table: Table, config: Config, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+async def analyze(table: Table, config: Config, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
     """Update the database's statistics for the table. Call this after the load's final checkpoint.
 
     With several load generators, the last one to finish does the work.
@@ -32,8 +32,8 @@ async def analyze(table: Table, config: Config, say: Callable[[str], None], warn
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
-        with telling_time(say, "updating the statistics, which may wait for a lock:", _FIRST_S):
-            await retry_after_outage(partial(lifecycle_for(config).analyze, table, say), table, config, say)
+        with telling_time(notify, "updating the statistics, which may wait for a lock:", _FIRST_S):
+            await retry_after_outage(partial(lifecycle_for(config).analyze, table, notify), table, config, notify)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
 

@@ -87,7 +87,7 @@ class _FirstKeysCounted(Exception):  # noqa: N818  not an error
 class Deletion:
     """Drops one table, keeping unrelated keys that share its prefix. The table's metadata must have been read."""
 
-    def __init__(self, table: Table, config: Config, say: Callable[[str], None], *, all_keys: bool = False) -> None:
+    def __init__(self, table: Table, config: Config, notify: Callable[[str], None], *, all_keys: bool = False) -> None:
         self._lifecycle = lifecycle_for(config)
         keyprefix, stored = config.text("keyprefix"), table.manifest
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
@@ -118,8 +118,8 @@ class Deletion:
         self._is_untouched = DROPPING not in table.metadata
         self._first_chosen: list[bytes] = []
         self._only_looks = False
-        self.say = say
-        self._told_s = time.monotonic()
+        self.say = notify
+        self._last_progress_s = time.monotonic()
 
     async def run(self) -> Dropped:
         """Delete the table and its metadata.
@@ -210,7 +210,7 @@ class Deletion:
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
         if self._checked_records:
-            self._tell_progress(f"checked {counted(self._checked_records, 'record')} (--all-keys skips this) …")
+            self._report_progress(f"checked {counted(self._checked_records, 'record')} (--all-keys skips this) …")
         others = [key for key in keys if not self._owns_by_name(key)]
         for at in range(0, len(others), _ROWS_AT_ONCE):
             for key, row in (await rows(others[at : at + _ROWS_AT_ONCE])).items():
@@ -224,9 +224,9 @@ class Deletion:
                 f"{self._table} is not a benchmark table, so it stays: {reason}; drop --all-keys drops it anyway"
             )
 
-    def _tell_progress(self, progress: str) -> None:
-        if time.monotonic() > self._told_s + _PROGRESS_S:
-            self._told_s = time.monotonic()
+    def _report_progress(self, progress: str) -> None:
+        if time.monotonic() > self._last_progress_s + _PROGRESS_S:
+            self._last_progress_s = time.monotonic()
             self.say(progress)
 
     async def choose(
@@ -238,7 +238,7 @@ class Deletion:
             raise _FirstKeysCounted(sum(found))
         result = self.result
         if result.deleted:
-            self._tell_progress(f"deleted {counted(result.deleted, 'key')} …")
+            self._report_progress(f"deleted {counted(result.deleted, 'key')} …")
         chosen, others = list(keys), list[bytes]()
         if not self.all_keys and not all(map(self._owns_by_name, keys)):
             await self._learn_operations()

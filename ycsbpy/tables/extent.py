@@ -148,7 +148,7 @@ class Undeleted:
 
 
 async def undeleted_records(
-    driver: Driver | SyncDriver, table: Table, config: Config, say: Callable[[str], None]
+    driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
 ) -> Undeleted:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
@@ -165,7 +165,7 @@ async def undeleted_records(
         parts, doubt = deleted.kept(await _records_after_deletes(driver, workload, deleted)), deleted.doubt()
     gaps = Gaps()
     for part in parts:
-        gaps |= await narrow_gaps(driver, workload, part, say=say)
+        gaps |= await narrow_gaps(driver, workload, part, notify=notify)
     if not (parts := [part for part in parts if gaps.count_outside(part)]):
         raise _no_records_error(table, deleted, wanted, gaps)
     if not deleted:

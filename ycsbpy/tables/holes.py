@@ -40,7 +40,7 @@ _BEFORE_A_SIGN, _WITHIN_A_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 _FURTHER_BACK = [round(2 ** (step / 4)) for step in range(4, 64)]
 """How far before a suspected failover single records are probed, in multiples of ``stretch_of``."""
 _RETRY_PAUSES_S = (0.5, 2.0)
-_SAY_EACH_S = 5.0
+_PROGRESS_INTERVAL_S = 5.0
 
 
 def stretch_of(settings: RunSettings) -> int:
@@ -122,12 +122,18 @@ class HoleSearch:
         workload: Workload,
         records: Acknowledged,
         stretch: int,
-        say: Callable[[str], None] = lambda _: None,
+        notify: Callable[[str], None] = lambda _: None,
     ) -> None:
-        self._driver, self._workload, self._records, self._stretch, self._say = driver, workload, records, stretch, say
+        self._driver, self._workload, self._records, self._stretch, self._notify = (
+            driver,
+            workload,
+            records,
+            stretch,
+            notify,
+        )
         self.holes = Holes()
         self._reads = 0
-        self._said_s = monotonic()
+        self._last_progress_s = monotonic()
 
     async def find_all(self, suspects: Suspects) -> Holes:
         """Find and count the missing records around each suspect range, and around each probe that finds no record."""
@@ -201,9 +207,9 @@ class HoleSearch:
             existing = await self._exist([self._records.record(rank) for rank in some])
             missing += [rank for rank, is_there in zip(some, existing, strict=True) if not is_there]
             self._reads += len(some)
-            if monotonic() > self._said_s + _SAY_EACH_S:
-                self._said_s = monotonic()
-                self._say(f"looking for lost records: {self._reads:,} read, {self.holes.missing:,} missing so far …")
+            if monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:
+                self._last_progress_s = monotonic()
+                self._notify(f"looking for lost records: {self._reads:,} read, {self.holes.missing:,} missing so far …")
         return missing
 
     async def _exist(self, numbers: list[int]) -> list[bool]:

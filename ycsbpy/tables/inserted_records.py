@@ -170,7 +170,7 @@ async def narrow_gaps(
     workload: CoreWorkload,
     records: range,
     max_reads: int = MAX_COUNT,
-    say: Callable[[str], None] = lambda _: None,
+    notify: Callable[[str], None] = lambda _: None,
 ) -> Gaps:
     """Return the unacknowledged inserts among ``records``, narrowing inexact ranges by reading them.
 
@@ -180,7 +180,7 @@ async def narrow_gaps(
     known = insert_results(workload).all_gaps().within(records)
     all_reads = min(max_reads, known.size - known.only_exact().size)
     gaps: list[Gap] = []
-    reads, told_s = 0, time.monotonic()
+    reads, last_progress_s = 0, time.monotonic()
     for gap in known:
         if gap.is_exact:
             gaps.append(gap)
@@ -193,9 +193,9 @@ async def narrow_gaps(
                     _append_record(gaps, number)
                     excused += 1
             reads += len(numbers)
-            if time.monotonic() > told_s + _PROGRESS_S:
-                say(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
-                told_s = time.monotonic()
+            if time.monotonic() > last_progress_s + _PROGRESS_S:
+                notify(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
+                last_progress_s = time.monotonic()
         gaps.append(Gap.of(range(gap.start + len(to_read), gap.stop), is_exact=False))
     return Gaps.of(gaps)
 

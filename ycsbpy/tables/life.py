@@ -88,14 +88,16 @@ class DataLifecycle:
 
     # -- load, resume and run
 
-    async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+    async def begin_load(
+        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+    ) -> None:
         """Create anything else that the load needs, such as a scenario's schema."""
 
     def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
         """Create the checkpointer for a load."""
         return Checkpointer(table, job.config, job.workload)
 
-    async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+    async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
         """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or
         ``ClusterError``."""
 
@@ -103,7 +105,7 @@ class DataLifecycle:
         """Return whether ``finish_load`` can be retried without applying a write twice."""
         return True
 
-    async def analyze(self, table: Table, say: Callable[[str], None]) -> None:
+    async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
         """Update the database's statistics after a load."""
         await table.catalog.analyze(table.name)
 
@@ -118,7 +120,7 @@ class DataLifecycle:
         return None
 
     async def begin_run(
-        self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
+        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None], share: Share | None
     ) -> None:
         """Run the one-time setup before a run. Every worker calls this; ``share`` is ``None`` without workers."""
 

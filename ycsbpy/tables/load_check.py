@@ -53,7 +53,7 @@ class LoadCheck:
         self._holes = Holes()
         self._why_unchecked = "the command was stopped"
 
-    async def run(self, heartbeat: Heartbeat, say: Callable[[str], None]) -> None:
+    async def run(self, heartbeat: Heartbeat, notify: Callable[[str], None]) -> None:
         job, table = self._job, self._table
         if self._checkpointer.needs_quiet:
             await heartbeat.look_between_beats()
@@ -75,7 +75,7 @@ class LoadCheck:
         await heartbeat.look_between_beats()
         try:
             if not table.is_lost and (self._share_gone or self._has_errors or table.load.suspects):
-                await self._search(say)
+                await self._search(notify)
             self._why_unchecked = ""
         except ClusterError as error:
             self._why_unchecked = str(error)
@@ -92,36 +92,36 @@ class LoadCheck:
                 self._share_gone = 0.0
                 return
 
-    async def _search(self, say: Callable[[str], None]) -> None:
+    async def _search(self, notify: Callable[[str], None]) -> None:
         job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
         earlier = await kept_records(self._driver, self._table, job.workload, checkpointer.earlier)
         records = Acknowledged(checkpointer.part, [*earlier, *failover_watch.acknowledged()])
         if checkpointer.has_log:
-            await self._read_log(records, say)
+            await self._read_log(records, notify)
             return
 
         async def find_holes() -> None:
-            search = HoleSearch(self._driver, job.workload, records, stretch_of(job.settings), say)
+            search = HoleSearch(self._driver, job.workload, records, stretch_of(job.settings), notify)
             self._holes = search.holes
             await search.find_all(failover_watch.suspects)
 
         for _ in range(_MAX_SEARCHES):  # a failover during the search can lose records that were just read
             servers_lost = failover_watch.servers_lost
-            await self._despite_outage(find_holes, say)
+            await self._despite_outage(find_holes, notify)
             if servers_lost == failover_watch.servers_lost:
                 break
         await checkpointer.replace_suspects(self._holes.ranges)
 
-    async def _despite_outage(self, call: Callable[[], Awaitable[T]], say: Callable[[str], None]) -> T:
+    async def _despite_outage(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Await ``call``, retrying after an outage only if the load has written all its records."""
-        return await (retry_after_outage(call, self._table, self._job.config, say) if self._is_complete else call())
+        return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
-    async def _read_log(self, records: Acknowledged, say: Callable[[str], None]) -> None:
+    async def _read_log(self, records: Acknowledged, notify: Callable[[str], None]) -> None:
         """Find lost records in the batch log, and rewind the checkpoint unless the log shows that none is lost."""
         checkpointer = self._checkpointer
         proven_until = checkpointer.part.first
         try:
-            log = await self._despite_outage(self._table.load_log, say)
+            log = await self._despite_outage(self._table.load_log, notify)
             assert log is not None
             for hole in filter(
                 None, map(records.ranks, log.missing(range(checkpointer.earlier.start, checkpointer.part.end)))

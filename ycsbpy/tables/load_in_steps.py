@@ -36,11 +36,11 @@ class StepCheckpointer(Checkpointer):
         self._load = load
         self._end_of_records = load.config.numbered_steps()[-1].numbers.stop
 
-    async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Start checkpointing, and delete checkpoints with other record counts, which could be confused with this
         load."""
         others = stored_parts(self._table, self._config)
-        await super().begin(seed, say, warn)
+        await super().begin(seed, notify, warn)
         await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
 
     async def finish(self) -> None:

@@ -128,7 +128,7 @@ class Checkpointer(NullObserver):
             span.stop > self.part.first + 1 for span in failover_watch.suspects.interruptions
         )
 
-    async def begin(self, seed: int, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Store the manifest and the first checkpoint, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.part
         old, new, parts = table.manifest, Manifest.of(config, seed), stored_parts(table, config)
@@ -151,7 +151,7 @@ class Checkpointer(NullObserver):
             new = replace(new, is_shared=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
         await table.delete(*outdated)
-        if reason := await self._write_despite_outage(MANIFEST_ENTRY, new.text(), say):
+        if reason := await self._write_despite_outage(MANIFEST_ENTRY, new.text(), notify):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._checkpoint_start(parts)
         if not self.earlier:
@@ -160,7 +160,7 @@ class Checkpointer(NullObserver):
             self.failover_watch.suspects += suspects_of_resume(table, config, part.first)
         await self._write()
         if new.all_records > (loaded := config.integer("recordcount")):
-            say(
+            notify(
                 f"the table has {new.all_records:,} records from an earlier load; later commands use the first "
                 f"{loaded:,}, and all with -p recordcount={new.all_records}"
             )
@@ -203,14 +203,14 @@ class Checkpointer(NullObserver):
         self._is_exact = ended.done == ended.ok and ended.ok * self.part.batch == self._workload.loaded_operations()
         await self._write_soon()
 
-    async def ensure_stored(self, say: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    async def ensure_stored(self, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Write the last checkpoint again if an outage has kept it from being stored."""
         text = await self._build_checkpoint()
         is_outdated = self._table.known.get(self._name, text) != text
-        if is_outdated and (reason := await self._write_despite_outage(self._name, text, say)):
+        if is_outdated and (reason := await self._write_despite_outage(self._name, text, notify)):
             warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
 
-    async def _write_despite_outage(self, name: str, text: str, say: Callable[[str], None]) -> str:
+    async def _write_despite_outage(self, name: str, text: str, notify: Callable[[str], None]) -> str:
         """Write a metadata entry, retrying after an outage. Return the error message, or an empty string."""
 
         async def write() -> None:
@@ -218,7 +218,7 @@ class Checkpointer(NullObserver):
                 raise ClusterError(reason)
 
         try:
-            await retry_after_outage(write, self._table, self._config, say)
+            await retry_after_outage(write, self._table, self._config, notify)
         except ClusterError as error:
             return str(error)
         return ""

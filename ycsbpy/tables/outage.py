@@ -29,7 +29,7 @@ _POLL_S, _QUIET_S = 0.5, 5.0
 
 
 async def retry_after_outage(
-    call: Callable[[], Awaitable[T]], table: Table, config: Config, say: Callable[[str], None]
+    call: Callable[[], Awaitable[T]], table: Table, config: Config, notify: Callable[[str], None]
 ) -> T:
     """Await an idempotent call. After a ``ClusterError``, wait until the table's metadata can be read, and call again.
     A transient error is retried with a backoff, until the pauses add up to the longest allowed outage."""
@@ -46,10 +46,10 @@ async def retry_after_outage(
                 is_transient = unclassified <= _UNCLASSIFIED_RETRIES
             if not (is_transient and load_backoff(config)) or (max_outage_s and paused_s > max_outage_s):
                 raise
-            say(f"retrying after an error: {error}")
+            notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)
             pause_s, paused_s = min(2 * pause_s, _MAX_PAUSE_S), paused_s + pause_s
-            with telling_time(say, "waiting for the database:", _QUIET_S):
+            with telling_time(notify, "waiting for the database:", _QUIET_S):
                 if not await _responds_within(table, max_outage_s):
                     raise
 

@@ -165,11 +165,11 @@ class Inventory:
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created, objects=tuple(proven)), kept
 
-    def rights(self, purpose: Purpose, state: Ownership, kept: Kept, say: Callable[[str], None]) -> Rights:
+    def rights(self, purpose: Purpose, state: Ownership, kept: Kept, notify: Callable[[str], None]) -> Rights:
         replaceable = [each for each, reason in kept.items() if reason.allows(purpose)]
         created = state.created
         rights = Rights(
-            purpose, self.names, state.owned_tables, created.objects, replaceable, say, is_ready=created.is_ready
+            purpose, self.names, state.owned_tables, created.objects, replaceable, notify, is_ready=created.is_ready
         )
         if purpose is not Purpose.SCHEMA:
             rights.mistaken = set(created.mistaken)

@@ -52,7 +52,7 @@ async def kept_records(driver: Driver | SyncDriver, table: Table, workload: Work
 
 
 async def plan_refill(
-    job: Work, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, say: Callable[[str], None]
+    job: Work, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, notify: Callable[[str], None]
 ) -> Refill | None:
     """Search this shard's previously loaded records, and plan the loads that rewrite the lost ones.
 
@@ -61,7 +61,7 @@ async def plan_refill(
     if not can_find_holes(job.config, job.workload):
         return None
     kept = await kept_records(driver, table, job.workload, checkpointer.earlier)
-    search = HoleSearch(driver, job.workload, Acknowledged(checkpointer.part, kept), stretch_of(job.settings), say)
+    search = HoleSearch(driver, job.workload, Acknowledged(checkpointer.part, kept), stretch_of(job.settings), notify)
     holes = await search.find_all(checkpointer.failover_watch.suspects)
     if not checkpointer.failover_watch.servers_lost:  # otherwise, the suspect ranges are read again after the load
         await checkpointer.replace_suspects(holes.ranges)

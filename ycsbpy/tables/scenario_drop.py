@@ -99,7 +99,7 @@ class ScenarioDrop:
         if self._remainder != CreatedObjects():
             await self._inventory.write(self._remainder)
 
-    async def clear(self, state: Ownership, say: Callable[[str], None]) -> tuple[CreatedObjects, Kept]:
+    async def clear(self, state: Ownership, notify: Callable[[str], None]) -> tuple[CreatedObjects, Kept]:
         """Drop the empty tables of an earlier load, before the schema is recreated.
 
         Return the remaining owned objects and the kept objects. Raises ``UsageError`` if a table has rows.
@@ -107,7 +107,7 @@ class ScenarioDrop:
         state, kept = await self._plan(state)
         if state.created.lacks_objects:  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {each: Reason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is Reason.UNLISTED}
-        return await self._delete(state, kept, say, is_requested=False)
+        return await self._delete(state, kept, notify, is_requested=False)
 
     async def check_clear(self, state: Ownership) -> None:
         """Raise ``UsageError`` if clearing the earlier load's tables would delete rows. Nothing is written."""
@@ -150,20 +150,20 @@ class ScenarioDrop:
         return replace(state, created=created), kept
 
     async def _delete(
-        self, state: Ownership, kept: Kept, say: Callable[[str], None], *, is_requested: bool
+        self, state: Ownership, kept: Kept, notify: Callable[[str], None], *, is_requested: bool
     ) -> tuple[CreatedObjects, Kept]:
         inventory, manager = self._inventory, self._table_manager
         if not is_requested:
             await self._check_no_rows(state, kept)
             await inventory.write(replace(state.stored or state.created, stage=Stage.NONE))
         if self._calls_before_drop(state):
-            rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, say)
+            rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, notify)
             rights.is_trusted = not self._checks_before_drop(state)
             with guarded(manager.guard(rights)):
-                drop_proven = partial(self._drop_after_steps, state, say)
-                await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, say)
+                drop_proven = partial(self._drop_after_steps, state, notify)
+                await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
-            await manager.drop(state.owned_tables, state.created.objects, say, at_once=True)
+            await manager.drop(state.owned_tables, state.created.objects, notify, at_once=True)
         await manager.clear_load_log(inventory.table)
         existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
@@ -171,7 +171,7 @@ class ScenarioDrop:
         tables = {name: state.created.tables[name] for name in await self._unnamed_tables(state)}
         return CreatedObjects(tables, tuple(await manager.proven_objects(state.created.objects))), kept
 
-    async def _drop_after_steps(self, state: Ownership, say: Callable[[str], None]) -> None:
+    async def _drop_after_steps(self, state: Ownership, notify: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         manager, lasting = self._table_manager, self._table_manager.lasting_identity
         present = await manager.identities(state.owned_tables)
@@ -181,7 +181,7 @@ class ScenarioDrop:
             references = {each.reference for each in objects}
             gone = (each for each in state.created.objects if each.reference not in references)
             self._taken_by_before_drop = [*set(state.owned_tables).difference(tables), *gone]
-        await manager.drop(tables, objects, say, at_once=self._checks_before_drop(state))
+        await manager.drop(tables, objects, notify, at_once=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
         """Return whether the statements of ``before_drop`` can be validated, which needs a list of all owned

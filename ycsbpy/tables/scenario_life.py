@@ -166,9 +166,11 @@ class ScenarioLifecycle(DataLifecycle):
         if table.driver.needs_tikv:
             await super().create_table(table)
 
-    async def begin_load(self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+    async def begin_load(
+        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+    ) -> None:
         """Create the scenario's schema on the first load generator. The others wait for the tables."""
-        schema, catalog = partial(self._workload.create_schema, driver, say), _scenario_catalog(table)
+        schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
         if isinstance(catalog, ScenarioKeys) and self._workload.loads_keys:
             await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
@@ -178,33 +180,33 @@ class ScenarioLifecycle(DataLifecycle):
             if _is_first(job):
                 await schema()
         elif _is_first(job):
-            await create_tables(catalog, schema, say, is_alone=_is_alone(job))
+            await create_tables(catalog, schema, notify, is_alone=_is_alone(job))
         else:
-            await wait_until_created(catalog.inventory, say)
+            await wait_until_created(catalog.inventory, notify)
 
     def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
         if self.ordered_load is not None:
             return StepCheckpointer(table, self.ordered_load)
         return super().make_checkpointer(job, table)
 
-    async def finish_load(self, driver: DriverBase, table: Table | None, say: Callable[[str], None]) -> None:
+    async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
         if not self._config.has_after_load:
             return
         if (catalog := _scenario_catalog(table)) is None:
-            await call_after_load(self._config, driver, say)
+            await call_after_load(self._config, driver, notify)
             return
         is_retry = self._after_load_guard is not None
-        async with altering(catalog.inventory, Purpose.AFTER_LOAD, say, is_retry=is_retry) as self._after_load_guard:
-            await call_after_load(self._config, driver, say)
+        async with altering(catalog.inventory, Purpose.AFTER_LOAD, notify, is_retry=is_retry) as self._after_load_guard:
+            await call_after_load(self._config, driver, notify)
 
     def can_retry_finish(self) -> bool:
         return self._after_load_guard is None or self._after_load_guard.is_repeatable
 
-    async def analyze(self, table: Table, say: Callable[[str], None]) -> None:
+    async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
         if (catalog := _scenario_catalog(table)) is not None and self.tables:
-            await catalog.table_manager.analyze(self.tables, self._config.integer("threadcount"), say)
+            await catalog.table_manager.analyze(self.tables, self._config.integer("threadcount"), notify)
         else:
-            await super().analyze(table, say)
+            await super().analyze(table, notify)
 
     async def check_resume(self, table: Table, config: Config) -> None:
         check_same_steps(table, self._config)
@@ -221,7 +223,7 @@ class ScenarioLifecycle(DataLifecycle):
         return await rest_of_scenario(table, self._config, part, start)
 
     async def begin_run(
-        self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
+        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None], share: Share | None
     ) -> None:
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
@@ -229,14 +231,14 @@ class ScenarioLifecycle(DataLifecycle):
                 await catalog.inventory.watch_absent_tables()
         created = None if table is None else CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
         if catalog is not None and created is not None and created.mistaken and not created.lacks_objects:
-            await check_operations(catalog.inventory, say)
+            await check_operations(catalog.inventory, notify)
         if table is not None and self.tables and created is not None and not (resets or table.is_cached):
             await record_run_start(table)
         if resets:
-            await self._reset(job, driver, table, say, share)
+            await self._reset(job, driver, table, notify, share)
 
     async def _reset(
-        self, job: Work, driver: DriverBase, table: Table | None, say: Callable[[str], None], share: Share | None
+        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None], share: Share | None
     ) -> None:
         """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
@@ -248,9 +250,9 @@ class ScenarioLifecycle(DataLifecycle):
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
                 await self._check_reset(table, resets[0].name)
-            async with nullcontext() if catalog is None else altering(catalog.inventory, Purpose.BEFORE_RUN, say):
+            async with nullcontext() if catalog is None else altering(catalog.inventory, Purpose.BEFORE_RUN, notify):
                 for step in resets:
-                    say(f"before the run: {step.name} …")
+                    notify(f"before the run: {step.name} …")
                     result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
                     results[step.name] = result if step.name in wanted else None
         if share is not None and (results := await share(results)) is None:

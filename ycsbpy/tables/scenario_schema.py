@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.ownership import Inventory, Ownership
     from ycsbpy.tables.scenario_tables import ScenarioTables
 
-    Say = Callable[[str], None]
+    Notify = Callable[[str], None]
 
 __all__ = [
     "altering",
@@ -69,7 +69,7 @@ async def check_create_tables(tables: ScenarioTables, state: Ownership, *, is_al
 
 
 async def create_tables(
-    tables: ScenarioTables, schema: Callable[[], Awaitable[None]], say: Say, *, is_alone: bool
+    tables: ScenarioTables, schema: Callable[[], Awaitable[None]], notify: Notify, *, is_alone: bool
 ) -> None:
     """Run the scenario's schema function, unless the existing tables can be reused."""
     inventory = tables.inventory
@@ -77,14 +77,14 @@ async def create_tables(
     if await _keeps_tables(tables, state, is_alone=is_alone):
         return
     if _clears_first(inventory, state):
-        entry, kept = await tables.dropper.clear(state, say)
+        entry, kept = await tables.dropper.clear(state, notify)
         config = inventory.workload.config
         given = {name: text for name, text in manifest_properties(config).items() if is_explicit(config, name)}
         entry = replace(entry, planned_tables=inventory.names, planned_properties=given)
         await inventory.write(replace(entry, stage=Stage.BEGUN))
     else:
         entry, kept = await inventory.checked_objects(state)
-    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, created=entry, owned_tables=()), kept, say)
+    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, created=entry, owned_tables=()), kept, notify)
     async with call.running():
         await schema()
         await call.check_load_steps()
@@ -95,7 +95,7 @@ async def create_tables(
         )
 
 
-async def wait_until_created(inventory: Inventory, say: Say) -> None:
+async def wait_until_created(inventory: Inventory, notify: Notify) -> None:
     """Wait until the first part of the load has created the tables. The other parts call this."""
     if not inventory.uses_metadata or not inventory.names:
         return
@@ -106,20 +106,22 @@ async def wait_until_created(inventory: Inventory, say: Say) -> None:
             if not state.foreign and not state.missing:
                 return
         if turn == round(2 / _PAUSE_S):
-            say("waiting for the part of the load that begins with record 0, which creates the tables …")
+            notify("waiting for the part of the load that begins with record 0, which creates the tables …")
         await asyncio.sleep(_PAUSE_S)
     raise ClusterError(f"no part of the load has created its tables within {limit_s:.0f} s; start the first one")
 
 
 @asynccontextmanager
-async def altering(inventory: Inventory, purpose: Purpose, say: Say, *, is_retry: bool = False) -> AsyncIterator[Guard]:
+async def altering(
+    inventory: Inventory, purpose: Purpose, notify: Notify, *, is_retry: bool = False
+) -> AsyncIterator[Guard]:
     """Guard and record the schema changes of ``after_load`` or ``before_run``. Both may rebuild or recreate tables."""
     state = await inventory.ownership()
     entry, kept = await inventory.checked_objects(state)
     if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(entry, inventory.workload.config):
         entry = replace(entry, mistaken=entry.mistaken | await _mistaken_by_source(inventory, state, entry, kept))
     async with _GuardedCall(
-        inventory, purpose, replace(state, created=entry), kept, say, is_retry=is_retry
+        inventory, purpose, replace(state, created=entry), kept, notify, is_retry=is_retry
     ).running() as guard:
         yield guard
 
@@ -134,11 +136,11 @@ async def _mistaken_by_source(inventory: Inventory, state: Ownership, entry: Cre
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
 
 
-async def check_operations(inventory: Inventory, say: Say) -> None:
+async def check_operations(inventory: Inventory, notify: Notify) -> None:
     """Raise ``UsageError`` if the operations delete rows of a user's table that the schema has tried to create."""
     state, workload = await inventory.ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
-    guard = inventory.table_manager.guard(inventory.rights(Purpose.BEFORE_RUN, state, {}, say))
+    guard = inventory.table_manager.guard(inventory.rights(Purpose.BEFORE_RUN, state, {}, notify))
     if reason := await guard.find_mistaken_write(texts_of(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_ADVICE_TO_INSIST}", 600))
 
@@ -161,7 +163,14 @@ class _GuardedCall:
     """Guards one call of ``schema``, ``after_load`` or ``before_run``, and records the objects that it creates."""
 
     def __init__(
-        self, inventory: Inventory, purpose: Purpose, before: Ownership, kept: Kept, say: Say, *, is_retry: bool = False
+        self,
+        inventory: Inventory,
+        purpose: Purpose,
+        before: Ownership,
+        kept: Kept,
+        notify: Notify,
+        *,
+        is_retry: bool = False,
     ) -> None:
         self._inventory, self._table_manager, self._before, self._kept = (
             inventory,
@@ -173,7 +182,7 @@ class _GuardedCall:
         self._planned: Kept = {}
         self.missing: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
-        self._rights = rights = inventory.rights(purpose, before, kept, say)
+        self._rights = rights = inventory.rights(purpose, before, kept, notify)
         if purpose is Purpose.BEFORE_RUN:
             rights.is_trusted = not inventory.uses_metadata or (entry.lacks_objects and not inventory.names)
             rights.advice = _ADVICE_TO_INSIST

@@ -160,7 +160,7 @@ class Heartbeat:
         self.name = _PREFIX + secrets.token_hex(8)
         self._table, self._user, self._report, self._stop = table, user, report, stop
         self._seen: dict[str, User] = {}
-        self._told_kinds: set[str] = set()
+        self._reported_kinds: set[str] = set()
         self._is_listed = False
         """Whether the catalog has listed this heartbeat. Some TiKV drivers cannot list metadata entries."""
         self._had_manifest = False
@@ -252,7 +252,7 @@ class Heartbeat:
         if not (load.explains_missing_metadata() if are_gone else self._is_outdated()):
             return False
         load.on_metadata_rollback()
-        self._tell_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
+        self._report_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
         if are_gone:
             for name in sorted(table.written.keys() - table.metadata.keys() - {self.name}, reverse=True):
                 await table.write(name, table.written[name])
@@ -266,7 +266,7 @@ class Heartbeat:
         for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.metadata and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
-                self._tell_once(make_problem(Kind.NOTES_EVICTED, text))
+                self._report_once(make_problem(Kind.NOTES_EVICTED, text))
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
     def _check_heartbeat(self) -> None:
@@ -279,7 +279,7 @@ class Heartbeat:
             if self._user.command == "load":
                 self._stop_for_lost_table(_WRITES_LOST)
             else:
-                self._tell_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
+                self._report_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
         self._had_manifest = has_manifest
 
     def _is_outdated(self) -> bool:
@@ -324,11 +324,11 @@ class Heartbeat:
                     f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
                     "divide one run with --shard or --workers instead"
                 )
-                self._tell_once(make_problem(Kind.SHARED_TABLE, text))
+                self._report_once(make_problem(Kind.SHARED_TABLE, text))
 
-    def _tell_once(self, problem: Problem) -> None:
-        if problem.kind not in self._told_kinds:
-            self._told_kinds.add(problem.kind)
+    def _report_once(self, problem: Problem) -> None:
+        if problem.kind not in self._reported_kinds:
+            self._reported_kinds.add(problem.kind)
             self._report(problem)
 
 

@@ -32,7 +32,7 @@ __all__ = ["ReplayWorkload", "TraceWorkload", "traced"]
 
 _MAX_SKIPPED_OPERATIONS = 100_000_000
 _MAX_SKIPPED_BYTES = 10**12
-_SAY_TIMES = 20
+_MAX_PROGRESS_MESSAGES = 20
 _WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
 _NOISE_BYTES = 2**22
@@ -46,7 +46,7 @@ def traced(
     first: int,
     count: int,
     due_ns: Callable[[int], int] | None = None,
-    say: Callable[[str], None] = lambda _: None,
+    notify: Callable[[str], None] = lambda _: None,
     record_bytes: int = 0,
 ) -> Iterator[str]:
     """Yield operations ``first`` to ``first + count - 1`` of a phase as trace lines. ``due_ns`` gives their due times,
@@ -69,8 +69,8 @@ def traced(
             if workload.blind_updates and operation.kind == OpKind.UPDATE:
                 operation.kind = OpKind.INSERT  # which a replay also sends without a read
             yield line_of(operation, None if due_ns is None else due_ns(number))
-        elif number and not number % (max_skipped // _SAY_TIMES):
-            say(f"{number:,} of {first:,} earlier operations generated …")
+        elif number and not number % (max_skipped // _MAX_PROGRESS_MESSAGES):
+            notify(f"{number:,} of {first:,} earlier operations generated …")
 
 
 class ReplayWorkload(Workload):

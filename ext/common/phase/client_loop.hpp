@@ -101,13 +101,13 @@ class ClientLoop : public LoopThread {
 
     void run_timers(std::int64_t now) {
         const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
-        if (is_stopped(now) && !_told_stop) {
-            _told_stop = true;
+        if (is_stopped(now) && !_is_stopping) {
+            _is_stopping = true;
             end_waiting();
             self().stopping();
         }
-        if (forced && !_told_forced) {
-            _told_forced = true;
+        if (forced && !_is_force_stopping) {
+            _is_force_stopping = true;
             interrupt_all(now);
         }
         if (has_queue_news()) {
@@ -174,8 +174,8 @@ class ClientLoop : public LoopThread {
     std::uint64_t _running = 0;
     loop::Reactor _reactor;
     std::vector<char> _key_buffer;
-    bool _told_stop = false;
-    bool _told_forced = false;
+    bool _is_stopping = false;
+    bool _is_force_stopping = false;
 
   private:
     static constexpr std::uint64_t kMaxConsecutiveDrops = 10'000;  ///< late operations that a client may drop in a row
@@ -265,7 +265,7 @@ class ClientLoop : public LoopThread {
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
     [[nodiscard]] bool draw_next(Client& client, OperationHead& head) {
-        head.number = _told_stop ? kNoCount : _shared.take();
+        head.number = _is_stopping ? kNoCount : _shared.take();
         if (head.number == kNoCount) {
             end_client(client);
             return false;
@@ -277,7 +277,7 @@ class ClientLoop : public LoopThread {
     /// Take the next operation from Python's queue. Returns false if the client has ended or must wait.
     [[nodiscard, gnu::noinline]] bool take_given(Client& client, std::uint32_t index, OperationHead& head) {
         using Taken = OperationQueue::Taken;
-        const bool has_stopped = _told_stop || _shared.stop.load(std::memory_order_relaxed) != 0;
+        const bool has_stopped = _is_stopping || _shared.stop.load(std::memory_order_relaxed) != 0;
         const Taken taken = has_stopped ? Taken::none_left : _queue->take(client, index, head);
         if (taken == Taken::none_left) {
             end_client(client);
@@ -307,7 +307,7 @@ class ClientLoop : public LoopThread {
     /// Resume the clients that waited for an earlier operation on their key, or for Python to fill the queue.
     [[gnu::noinline]] void use_queue_news() {
         const std::vector<std::uint32_t> in_turn = _queue->take_news();
-        if (_told_stop) {  // `end_waiting` has ended these clients
+        if (_is_stopping) {  // `end_waiting` has ended these clients
             return;
         }
         for (const std::uint32_t index : in_turn) {

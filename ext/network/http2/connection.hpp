@@ -144,7 +144,7 @@ class Connection : public ConnectionCore {
                 const StreamRef ref = stream.ref();
                 const bool unsent = is_unsent(stream);
                 forget_reset(slot);
-                tell_closed(ref, Closed{ClosedBy::connection, code, reason, unsent});
+                notify_closed(ref, Closed{ClosedBy::connection, code, reason, unsent});
             }
         }
         _sender.abandon();
@@ -180,7 +180,7 @@ class Connection : public ConnectionCore {
         if (!is_known) {
             return alive();  // the request was malformed, and the handler does not know the stream yet
         }
-        tell_closed(ref, Closed{ClosedBy::violation, failure.code, failure.reason, false});
+        notify_closed(ref, Closed{ClosedBy::violation, failure.code, failure.reason, false});
         return alive();
     }
     bool malformed(std::uint32_t slot, const char* reason) {
@@ -200,7 +200,7 @@ class Connection : public ConnectionCore {
         return true;
     }
 
-    void tell_closed(StreamRef stream, const Closed& closed) {
+    void notify_closed(StreamRef stream, const Closed& closed) {
         _handler.on_closed(stream, closed);
         deliver_released();
     }
@@ -535,7 +535,7 @@ class Connection : public ConnectionCore {
         _streams.remember_reset_by_peer(ref.id);
         _sender.drop(slot);
         _streams.erase(slot);
-        tell_closed(ref, Closed{ClosedBy::peer, code, "", code == ErrorCode::refused_stream});
+        notify_closed(ref, Closed{ClosedBy::peer, code, "", code == ErrorCode::refused_stream});
         return alive();
     }
 
@@ -625,7 +625,7 @@ class Connection : public ConnectionCore {
             if (stream.id > last && _streams.is_locally_initiated(stream.id)) {
                 const StreamRef ref = stream.ref();
                 forget_reset(slot);
-                tell_closed(ref, Closed{ClosedBy::goaway, code, "", true});
+                notify_closed(ref, Closed{ClosedBy::goaway, code, "", true});
             }
         }
         return alive();

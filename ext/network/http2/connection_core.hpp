@@ -173,14 +173,14 @@ class ConnectionCore {
         stream.head_sent = true;
         stream.head_at = _sender.control_total();
         std::span<const std::byte> bytes = block.bytes();
-        const std::size_t prefix = _told_no_table ? 0 : 1;
+        const std::size_t prefix = _sent_table_size_update ? 0 : 1;
         std::size_t size = std::min<std::size_t>(bytes.size(), _peer.max_frame_size - prefix);
         const std::uint8_t ends = end_stream ? flag::kEndStream : std::uint8_t{0};
         std::uint8_t flags = size == bytes.size() ? flag::kEndHeaders | ends : ends;
         std::byte* out = write_frame(FrameType::headers, flags, stream.id, static_cast<std::uint32_t>(size + prefix));
-        if (!_told_no_table) {
+        if (!_sent_table_size_update) {
             *out++ = hpack::kNoTable;
-            _told_no_table = true;
+            _sent_table_size_update = true;
         }
         std::copy_n(bytes.begin(), size, out);
         for (bytes = bytes.subspan(size); !bytes.empty(); bytes = bytes.subspan(size)) {
@@ -255,7 +255,7 @@ class ConnectionCore {
     bool _settings_acknowledged = false;
     bool _goaway_sent = false;
     bool _goaway_received = false;
-    bool _told_no_table = false;
+    bool _sent_table_size_update = false;
     Failure _failure;
     PeerSettings _peer;
     StreamTable _streams;

@@ -27,7 +27,7 @@ class Codec final : public servers::Codec {
         return _common.is_cluster ? _common.slots.pool_of(_common.stored_key(call.rows.front())) : 0;
     }
 
-    void told(const servers::Words& ranges) override { _common.slots.set(ranges, 0); }
+    void on_update(const servers::Words& ranges) override { _common.slots.set(ranges, 0); }
 
   private:
     Common _common;

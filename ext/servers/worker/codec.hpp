@@ -79,7 +79,7 @@ class Codec {
     [[nodiscard]] virtual std::uint32_t pool_of(const Call&) { return 0; }
 
     /// Apply an update from Python, such as a new slot map. The worker then reroutes waiting calls with `pool_of`.
-    virtual void told(const Words&) {}
+    virtual void on_update(const Words&) {}
 
     // ---- for a codec that counts a scenario's statements
 

@@ -119,7 +119,7 @@ void ServerEngine::set_problem(std::uint32_t pool, const std::string& problem) {
     _parts->shared.set_problem(pool, problem);
 }
 
-void ServerEngine::tell(const Words& news) {
+void ServerEngine::broadcast(const Words& news) {
     for (auto& mailbox : _parts->shared.mailboxes) {
         mailbox.put(news);
     }

@@ -84,7 +84,7 @@ class ServerEngine final : public engine::PhaseEngine {
     void set_problem(std::uint32_t pool, const std::string& problem);
 
     /// Broadcast an update to the codec of each thread.
-    void tell(const Words& news);
+    void broadcast(const Words& news);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
     [[nodiscard]] std::vector<StatementCounts> statement_counts();

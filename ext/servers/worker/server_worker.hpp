@@ -179,7 +179,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             if (Arrival* const arrival = std::get_if<Arrival>(&letter)) {
                 add(*arrival);
             } else {
-                _codec->told(std::get<Words>(letter));
+                _codec->on_update(std::get<Words>(letter));
                 route_again();
             }
         }
@@ -295,7 +295,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _reactor.remove(connection.fd());
         _closed.push_back(connection.id);
         cancel_unanswered(connection);
-        if (!_told_forced) {
+        if (!_is_force_stopping) {
             _shared.lost.put(connection.ticket);
         }
         update_pool(connection);
@@ -424,13 +424,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         Client& client = _clients[index];
         client.call.fail_unsettled("bad_reply", "the reply says nothing about a record");
         _codec->call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
-        const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_told_forced;
+        const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_is_force_stopping;
         if (const auto backoff_ns =
                 may_retry ? _codec->plan_retry(client.call, client.retries, now - client.start_ns) : std::nullopt) {
             set_timer(client, index, now + *backoff_ns, Wait::backoff);
         } else if (!client.begin_second_call(_context, now)) {
             end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
-        } else if (_told_forced) {
+        } else if (_is_force_stopping) {
             client.call.give_up("interrupted", {});
             call_ended(index, now);
         } else {

@@ -43,21 +43,21 @@ struct Timestamps {
 }
 
 /// Decode a pdpb.TsoResponse. Returns false if it is invalid.
-[[nodiscard]] inline bool read_tso_response(std::string_view message, Timestamps& told) noexcept {
+[[nodiscard]] inline bool read_tso_response(std::string_view message, Timestamps& reported) noexcept {
     Reader reader(message);
     bool good = true;
     for (Field field; reader.next(field);) {
         if (field.number == 2 && field.type == WireType::varint) {
-            told.count = field.value;
+            reported.count = field.value;
         } else if (field.type == WireType::bytes && (field.number == 1 || field.number == 3)) {
             Reader inner(field.bytes);
             for (Field part; inner.next(part);) {
                 if (field.number == 1) {
-                    told.has_error = told.has_error || part.number == 2;
+                    reported.has_error = reported.has_error || part.number == 2;
                 } else if (part.number == 1) {
-                    told.last += timestamp_of_ms(part.value);
+                    reported.last += timestamp_of_ms(part.value);
                 } else if (part.number == 2) {
-                    told.last += part.value;
+                    reported.last += part.value;
                 }
             }
             good = inner.good() && good;

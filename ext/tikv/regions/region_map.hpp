@@ -283,13 +283,13 @@ class RegionMap {
 
     /// Add Regions reported by PD or a store. Each replaces all cached Regions that it overlaps, unless one of those is
     /// newer (by version, then by conf_ver). Returns whether the map has changed.
-    bool learn(std::vector<LedRegion> told) {
-        std::erase_if(told, [&](LedRegion& one) { return one.leader.id == 0 || !has_good_bounds(one.region); });
-        keep_newest(told);
+    bool learn(std::vector<LedRegion> reported) {
+        std::erase_if(reported, [&](LedRegion& one) { return one.leader.id == 0 || !has_good_bounds(one.region); });
+        keep_newest(reported);
         const auto before = latest().first;
-        std::erase_if(told, [&](const LedRegion& one) { return is_known(*before, one); });
+        std::erase_if(reported, [&](const LedRegion& one) { return is_known(*before, one); });
         bool is_news = false;
-        for (std::span<const LedRegion> rest = told; !rest.empty();) {
+        for (std::span<const LedRegion> rest = reported; !rest.empty();) {
             const std::lock_guard lock(_writing);
             const auto some = rest.first(count_near(rest));
             is_news = merge(some) || is_news;
@@ -381,19 +381,19 @@ class RegionMap {
     }
 
     /// Whether a snapshot already has this Region with this leader.
-    [[nodiscard]] bool is_known(const RegionSnapshot& snapshot, const LedRegion& told) const {
-        const auto& [region, leader] = told;
+    [[nodiscard]] bool is_known(const RegionSnapshot& snapshot, const LedRegion& reported) const {
+        const auto& [region, leader] = reported;
         const CachedRegion* const known = snapshot.find(region.start);
         return known != nullptr && known->start() == region.start && known->end() == region.end &&
                known->context() == context_of(region.id, region.epoch, leader);
     }
 
     /// Sort the Regions, and keep only the newest of those that overlap.
-    static void keep_newest(std::vector<LedRegion>& told) {
-        std::ranges::sort(told, {}, [](const LedRegion& one) -> const std::string& { return one.region.start; });
+    static void keep_newest(std::vector<LedRegion>& reported) {
+        std::ranges::sort(reported, {}, [](const LedRegion& one) -> const std::string& { return one.region.start; });
         std::vector<LedRegion> kept;
-        kept.reserve(told.size());
-        for (LedRegion& one : told) {
+        kept.reserve(reported.size());
+        for (LedRegion& one : reported) {
             const auto overlaps = [&] {
                 return !kept.empty() && (kept.back().region.end.empty() || kept.back().region.end > one.region.start);
             };
@@ -404,7 +404,7 @@ class RegionMap {
                 kept.push_back(std::move(one));
             }
         }
-        told = std::move(kept);
+        reported = std::move(kept);
     }
 
     [[nodiscard]] std::string context_of(std::uint64_t id, const kvproto::Epoch& epoch, const kvproto::Peer& peer,
@@ -434,9 +434,9 @@ class RegionMap {
     // ---- the caller must hold `_writing`
 
     /// How many of these sorted Regions to merge at once. A merge copies all cached Regions between them.
-    [[nodiscard]] std::size_t count_near(std::span<const LedRegion> told) const {
-        const auto some = told.first(std::min(told.size(), kAtOnce));
-        const std::size_t behind = _latest->leaf_of(told.front().region.start) + kLeavesAtOnce;
+    [[nodiscard]] std::size_t count_near(std::span<const LedRegion> reported) const {
+        const auto some = reported.first(std::min(reported.size(), kAtOnce));
+        const std::size_t behind = _latest->leaf_of(reported.front().region.start) + kLeavesAtOnce;
         if (behind >= _latest->leaves().size()) {
             return some.size();
         }
@@ -446,22 +446,22 @@ class RegionMap {
     }
 
     /// Merge sorted Regions that do not overlap into the cached ones. Returns whether the map has changed.
-    bool merge(std::span<const LedRegion> told) {
+    bool merge(std::span<const LedRegion> reported) {
         const auto& leaves = _latest->leaves();
-        const std::string& end = told.back().region.end;
-        const std::size_t first = leaves.empty() ? 0 : _latest->leaf_of(told.front().region.start);
+        const std::string& end = reported.back().region.end;
+        const std::size_t first = leaves.empty() ? 0 : _latest->leaf_of(reported.front().region.start);
         const std::size_t behind = leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_of(end) + 1;
         std::vector<CachedRegion> known;
         for (std::size_t i = first; i != behind; ++i) {
             known.insert(known.end(), leaves[i]->regions().begin(), leaves[i]->regions().end());
         }
         std::vector<CachedRegion> merged;
-        merged.reserve(known.size() + told.size());
+        merged.reserve(known.size() + reported.size());
         std::vector<std::string> texts;
-        texts.reserve(told.size());
+        texts.reserve(reported.size());
         bool is_news = false;
         auto old = known.begin();
-        for (const auto& [region, leader] : told) {
+        for (const auto& [region, leader] : reported) {
             while (old != known.end() && old->end_size != 0 && old->end() <= region.start) {
                 merged.push_back(*old++);
             }

@@ -94,14 +94,14 @@ class RegionSearch {
         if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {
             self()._shared.regions.set_leader(key, client.revision, error.leader);
         }
-        std::vector<tikv::LedRegion> told;
+        std::vector<tikv::LedRegion> reported;
         for (kvproto::Region& region : error.current) {
             if (const kvproto::Peer* const here = region.peer_on(client.store_id); here != nullptr) {
                 const kvproto::Peer leader = *here;
-                told.push_back({std::move(region), leader});
+                reported.push_back({std::move(region), leader});
             }
         }
-        self()._shared.regions.learn(std::move(told));
+        self()._shared.regions.learn(std::move(reported));
         const tikv::CachedRegion* const region = self()._regions.find(key);
         return client.attempts < kQuickAttempts && region != nullptr && region->revision != client.revision;
     }

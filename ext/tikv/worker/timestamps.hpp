@@ -93,16 +93,16 @@ class Timestamps {
     // ---- called by connections
 
     [[nodiscard]] bool received(std::string_view message, std::int64_t now) {
-        kvproto::Timestamps told;
-        if (!kvproto::read_tso_response(message, told) || told.has_error || told.count != _in_flight.size() ||
-            told.last < _last + told.count) {
+        kvproto::Timestamps reported;
+        if (!kvproto::read_tso_response(message, reported) || reported.has_error ||
+            reported.count != _in_flight.size() || reported.last < _last + reported.count) {
             return false;
         }
-        _last = told.last;
+        _last = reported.last;
         _failures = 0;
         _problem.clear();
         std::swap(_in_flight, _served);
-        std::uint64_t timestamp = told.last - told.count;
+        std::uint64_t timestamp = reported.last - reported.count;
         for (const Waiting& one : _served) {
             _owner.timestamp_arrived(one.client, one.turn, ++timestamp, now);
         }

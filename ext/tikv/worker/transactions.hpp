@@ -195,14 +195,14 @@ class Transactions {
         if (outcome == Outcome::unknown && client.stage != Stage::commit && !txn.may_commit_itself) {
             outcome = Outcome::failed;  // no commit was sent, and none will be
         }
-        if (outcome == Outcome::unknown && !txn.is_settling && !self()._told_forced) {
+        if (outcome == Outcome::unknown && !txn.is_settling && !self()._is_force_stopping) {
             settle(client, index, error, detail, now);
             return false;
         }
         const bool may_repeat =
             client.call != nullptr ? client.call->transaction.is_alone : txn.repeats < options().retries;
         if (outcome == Outcome::failed && error == kWriteConflict && may_repeat && client.deadline_ns > now &&
-            !self()._told_forced) {
+            !self()._is_force_stopping) {
             remove_locks(client);
             ++txn.repeats;
             self().make_fresh(client);
@@ -223,7 +223,7 @@ class Transactions {
 
     /// Commit keys in the background at the transaction's `commit_ts`, or roll them back if it is 0.
     void new_helper(const Transaction& txn, std::vector<std::string> keys) {
-        if (self()._told_forced) {
+        if (self()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
         }
         std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
@@ -328,12 +328,12 @@ class Transactions {
 
     // ---- commits
 
-    void prewritten(Client& client, std::uint32_t index, const kvproto::Prewritten& told, std::int64_t now) {
+    void prewritten(Client& client, std::uint32_t index, const kvproto::Prewritten& reported, std::int64_t now) {
         Transaction& txn = of(client);
         txn.has_locks = true;
-        txn.is_committed = txn.is_committed || told.one_pc_commit_ts != 0;
-        txn.is_plain = txn.is_plain || (told.one_pc_commit_ts == 0 && told.min_commit_ts == 0);
-        txn.commit_ts = std::max(txn.commit_ts, told.min_commit_ts);
+        txn.is_committed = txn.is_committed || reported.one_pc_commit_ts != 0;
+        txn.is_plain = txn.is_plain || (reported.one_pc_commit_ts == 0 && reported.min_commit_ts == 0);
+        txn.commit_ts = std::max(txn.commit_ts, reported.min_commit_ts);
         txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.may_commit_itself);
         client.uncertain = false;
         if (client.is_part() || !commit(client, index)) {

@@ -171,7 +171,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    [[nodiscard]] bool has_work() const noexcept { return _running != 0 || (_plan.calls != nullptr && !_told_stop); }
+    [[nodiscard]] bool has_work() const noexcept { return _running != 0 || (_plan.calls != nullptr && !_is_stopping); }
 
     void serve(std::span<const loop::Event> events) {
         handle_events(events);

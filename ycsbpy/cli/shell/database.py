@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.jobs import database
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.ops import Result
 
 __all__ = ["Database"]
@@ -40,7 +40,7 @@ LOOK_S = 0.05
 class Database:
     """The shell's database connection, as a context manager. Entering raises ``YcsbpyError`` if connecting fails."""
 
-    def __init__(self, name: str, config: Config, notify: Say) -> None:
+    def __init__(self, name: str, config: Config, notify: Notify) -> None:
         self._name = name
         self._config = config
         self._notify = notify

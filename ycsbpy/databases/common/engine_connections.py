@@ -117,9 +117,9 @@ class EngineConnections(NativeEngine):
 
     # -- on the event loop
 
-    def tell(self, news: Words) -> None:
+    def broadcast(self, news: Words) -> None:
         """Send an update, such as a new slot map, to the codec of each engine thread."""
-        self.engine.tell(news)
+        self.engine.broadcast(news)
 
     def resize(self, sizes: Mapping[int, int]) -> None:
         """Connect new pools, and stop reconnecting the pools that are missing from ``sizes``."""

@@ -98,7 +98,7 @@ class MongoTables(ScenarioTableManager):
         return True
 
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
     ) -> None:
         for name in names:
             await self._catalog.run_in_session(self._collection(name).drop, UNMEASURED_S)

@@ -450,4 +450,4 @@ class PostgresDriver(SqlDriver):
         for connection in idle:
             self._pool.give_back(connection)
         await asyncio.gather(*(self._rows_if_allowed(self._pool, publish) for _ in idle), return_exceptions=True)
-        await self._tell_idle_sessions(PUBLISH)
+        await self._send_to_idle_sessions(PUBLISH)

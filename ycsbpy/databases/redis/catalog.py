@@ -44,10 +44,10 @@ class RedisCatalog(Catalog):
         self._router = router
         self._keyprefix = keyprefix
         self.is_cluster = router.is_cluster
-        self._say: Callable[[str], None] = lambda _: None
+        self._notify: Callable[[str], None] = lambda _: None
 
     def report_waits_to(self, say: Callable[[str], None]) -> None:
-        self._say = say
+        self._notify = say
 
     async def commands(self) -> CommandTable:
         """Fetch the server's information about its commands, such as which are read-only."""
@@ -75,16 +75,16 @@ class RedisCatalog(Catalog):
 
     async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
         """Return whether a key scan finds nothing. Reports progress, because scanning a large database is slow."""
-        visited, said_s = 0, monotonic()
+        visited, notified_s = 0, monotonic()
         async with aclosing(pages):
             await check_can_list(self._router)
             async for page in pages:
                 if page:
                     return False
                 visited += _PAGE
-                if monotonic() - said_s >= PROGRESS_S:
-                    said_s = monotonic()
-                    self._say(f"looking for keys of {subject} (none among about {visited:,} so far) …")
+                if monotonic() - notified_s >= PROGRESS_S:
+                    notified_s = monotonic()
+                    self._notify(f"looking for keys of {subject} (none among about {visited:,} so far) …")
         return True
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:

@@ -209,7 +209,7 @@ class RedisDriver(Driver):
         batches=True,
         data_limits=DataLimits(scans=False),
         address=_address,
-        reports_waits_to=lambda driver, say: driver.catalog().report_waits_to(say),
+        reports_waits_to=lambda driver, notify: driver.catalog().report_waits_to(notify),
         check_job=_check_job,
         check_server=_check_server,
         scenario_calls=frozenset({"command"}),

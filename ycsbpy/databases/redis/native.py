@@ -126,7 +126,7 @@ class RedisAdapter(ServerAdapter):
     def _slots_were_read(self) -> None:
         if self._take_slots():
             self._resize()
-            self.connections.tell(self._ranges)
+            self.connections.broadcast(self._ranges)
 
     def _resize(self) -> None:
         self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))

@@ -48,16 +48,16 @@ class RedisPrefixes(ScenarioTableManager):
         return True
 
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
     ) -> None:
-        deleted, said_s = 0, monotonic()
+        deleted, notified_s = 0, monotonic()
         for name in names:
             async for keys in self._pages(name):
                 await self._catalog.unlink(keys)
                 deleted += len(keys)
-                if monotonic() - said_s >= PROGRESS_S:
-                    said_s = monotonic()
-                    say(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
+                if monotonic() - notified_s >= PROGRESS_S:
+                    notified_s = monotonic()
+                    notify(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)

@@ -225,7 +225,7 @@ class SqlDriver(Driver):
             return Layout(TableName("ycsbpy: several tables"))
         return await self._catalog.look_at(names[0])
 
-    async def _tell_idle_sessions(self, sql: str) -> None:
+    async def _send_to_idle_sessions(self, sql: str) -> None:
         """Send a statement on each idle scenario connection, ignoring errors."""
         if self._channels is not None:
             await self.access(self._table).send_on_idle(sql)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.capabilities import Intent, Watcher
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
 __all__ = ["TidbDatabase"]
@@ -28,7 +28,7 @@ class TidbDatabase(Database):
     """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
     _scenario_tables: Sequence[str] = ()
 
-    def check_job(self, job: Job, warn: Say) -> None:
+    def check_job(self, job: Job, warn: Notify) -> None:
         _named_cluster(job)
         if job.splits:
             check_pre_split(job)
@@ -47,14 +47,14 @@ class TidbDatabase(Database):
                 running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
         yield
 
-    async def check_splits(self, say: Say) -> None:
+    async def check_splits(self, notify: Notify) -> None:
         driver = self.second_driver()
-        async with opened(driver, say):
+        async with opened(driver, notify):
             check_server_splits(_of_mysql(driver))
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.splits_table:
-            running.say(await pre_split(running.job, _of_mysql(driver), running.warn))
+            running.notify(await pre_split(running.job, _of_mysql(driver), running.warn))
 
     def widened(self, watcher: Watcher, job: Job) -> Watcher:
         if self._cluster is None:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.databases.sql.layout import Layout
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
 
 __all__ = ["check_pre_split", "check_server_splits", "pre_split"]
 
@@ -70,7 +70,7 @@ def check_server_splits(driver: MysqlDriver) -> None:
         raise NotSupportedError(f"presplit: needs TiKV or TiDB, and the server is {driver.describe()['server']}")
 
 
-async def pre_split(job: Job, driver: MysqlDriver, warn: Say) -> str:
+async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
     the load works regardless."""
     if tables := lifecycle_for(job.workload).key_ranges():

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.capabilities import Intent
-    from ycsbpy.jobs.job import Job, Say
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
 
@@ -85,7 +85,7 @@ class TikvDatabase(Database):
             return self.choice.driver_class.from_settings(replace(self.tikv, pd=("unknown:0",)), self.config)
         return None
 
-    def check_job(self, job: Job, warn: Say) -> None:
+    def check_job(self, job: Job, warn: Notify) -> None:
         if job.splits:
             check_pre_split(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _USUAL_ROW_BYTES:
@@ -108,8 +108,8 @@ class TikvDatabase(Database):
     # -- reading
 
     @asynccontextmanager
-    async def found(self, say: Say, *, may_start: bool = True) -> AsyncIterator[None]:
-        async with cluster_for(self.config, self.tikv, say, may_start=may_start) as cluster:
+    async def found(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
+        async with cluster_for(self.config, self.tikv, notify, may_start=may_start) as cluster:
             self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
             self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
             self._take(self.config, self._explicit_settings or cluster.tikv)
@@ -118,12 +118,12 @@ class TikvDatabase(Database):
     def _cluster(self) -> Cluster:
         return Cluster(self.cluster_info, self.config, self.tikv, self.is_fresh)
 
-    def _guard(self, say: Say) -> Guard:
-        return Guard(self._cluster(), lambda problem: say(f"warning: {problem}"), say=say)
+    def _guard(self, notify: Notify) -> Guard:
+        return Guard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
     async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
-        job, guard = running.job, Guard(self._cluster(), running.report, driver, running.say)
+        job, guard = running.job, Guard(self._cluster(), running.report, driver, running.notify)
         if job.writes:
             guard.check_writes(intent.table)
         await guard.check_raw_keys(intent.table, splits=job.splits)
@@ -138,11 +138,11 @@ class TikvDatabase(Database):
             await check_free_space(guard, self.tikv)
         yield
 
-    async def check_calls(self, say: Say) -> None:
-        await self._guard(say).check_raw_keys(self.config.text("table"))
+    async def check_calls(self, notify: Notify) -> None:
+        await self._guard(notify).check_raw_keys(self.config.text("table"))
 
-    def check_writes(self, say: Say, table: str = "") -> None:
-        self._guard(say).check_writes(table or self.config.text("table"))
+    def check_writes(self, notify: Notify, table: str = "") -> None:
+        self._guard(notify).check_writes(table or self.config.text("table"))
 
     def check_beside(self, others: Iterable[Database]) -> None:
         guard, tikv = self._guard(lambda _: None), self.tikv
@@ -159,9 +159,9 @@ class TikvDatabase(Database):
         """The cluster ID, or else the PD addresses. Available once the cluster has been found."""
         return self.cluster_info.get("cluster_id", self.cluster_info["pd"])
 
-    async def check_drop(self, say: Say) -> None:
-        self.check_writes(say)
-        await check_free_space(self._guard(say), replace(self.tikv, type="raw"))  # deletions count as raw writes
+    async def check_drop(self, notify: Notify) -> None:
+        self.check_writes(notify)
+        await check_free_space(self._guard(notify), replace(self.tikv, type="raw"))  # deletions count as raw writes
 
     def drop_prompt(self, *, all_keys: bool) -> str:
         table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
@@ -172,18 +172,18 @@ class TikvDatabase(Database):
     # -- writing
 
     @asynccontextmanager
-    async def ready_to_drop(self, say: Say) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    async def ready_to_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
         # The driver would refuse a table that has both raw and transactional data, so it is opened for another one.
         config = self.config.with_value("table", "ycsbpy.none", "drop")
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
-        async with opened(driver, say):
+        async with opened(driver, notify):
             driver.use_reserve()
             yield driver, _without_colon(self.config)
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.splits_table:
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job`
-            running.say(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
+            running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
     @asynccontextmanager
     async def watched(self, running: RunningJob) -> AsyncIterator[None]:

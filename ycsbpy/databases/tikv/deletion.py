@@ -93,13 +93,13 @@ class Keys(ABC):
             at = behind
 
     async def delete(
-        self, start: bytes, end: bytes, choose: _Choose, say: Callable[[str], None] = lambda _: None
+        self, start: bytes, end: bytes, choose: _Choose, notify: Callable[[str], None] = lambda _: None
     ) -> Deleted:
-        """Delete the keys that ``choose`` selects from each page of a range. Long waits are reported to ``say``."""
+        """Delete the keys that ``choose`` selects from each page of a range. Long waits are reported to ``notify``."""
         start, end = self._codec.key(start), self._codec.key(end)
         done = Deleted(self._codec.to_pd(start), self._codec.to_pd(end))
         parts = deque([part async for part in self._regions.divide(start, end)])
-        await self._resolve_locks(parts.copy(), say)
+        await self._resolve_locks(parts.copy(), notify)
         delete_part = partial(self._delete_part, choose, done)
         # Delete the first selected keys first: after a failure, the table counts as intact if they still exist.
         while parts and not done.keys:
@@ -139,7 +139,7 @@ class Keys(ABC):
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         """Read one page of keys from a single Region. Return the keys and the Region."""
 
-    async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:  # noqa: B027
+    async def _resolve_locks(self, parts: _Ranges, notify: Callable[[str], None]) -> None:  # noqa: B027
         """Remove the locks that transactions have left in these key ranges."""
 
     @abstractmethod
@@ -236,24 +236,24 @@ class _TransactionalKeys(Keys):
         response, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
         return not response.HasField("error") and not response.locks
 
-    async def _resolve_locks(self, parts: _Ranges, say: Callable[[str], None]) -> None:
+    async def _resolve_locks(self, parts: _Ranges, notify: Callable[[str], None]) -> None:
         """Resolve the locks in these key ranges, including locks on keys without a value.
 
         This must precede any deletion, because resolving reads the primary keys and may write a rollback there. Locks
         that are still alive after the timeout remain.
         """
-        loop, patience, has_said = asyncio.get_running_loop(), self._deadline(), False
+        loop, patience, has_notified = asyncio.get_running_loop(), self._deadline(), False
         now = await self._client.timestamps.next(patience)
 
         async def resolve_part(start: bytes, end: bytes) -> None:
-            nonlocal has_said
+            nonlocal has_notified
             while start < end:
                 response, region = await self._scan_locks(start, end, now)
                 for lock in response.locks:
                     while (pause_ms := await self._resolve(lock, now)) and loop.time() + _PAUSE_S <= patience:
-                        if pause_ms > _QUIET_MS and not has_said:
-                            has_said = True
-                            say(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
+                        if pause_ms > _QUIET_MS and not has_notified:
+                            has_notified = True
+                            notify(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
                         await asyncio.sleep(_PAUSE_S)
                 start = response.locks[-1].key + b"\0" if len(response.locks) >= _BY_NAME else region.end or end
 

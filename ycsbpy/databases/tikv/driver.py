@@ -122,7 +122,7 @@ class TikvDriver(Driver):
         self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
         self._clock = SystemClock() if clock is None else clock
         self.codec = KeyCodec(is_txn=self._is_txn)
-        self._say: Callable[[str], None] = lambda _: None
+        self._notify: Callable[[str], None] = lambda _: None
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -171,7 +171,7 @@ class TikvDriver(Driver):
 
     def reports_waits_to(self, say: Callable[[str], None]) -> None:
         """Set the callback with which ``open`` reports long waits."""
-        self._say = say
+        self._notify = say
 
     async def open(self) -> None:
         """Connect to the cluster. Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used, and
@@ -220,7 +220,9 @@ class TikvDriver(Driver):
             store = await asyncio.to_thread(directory.replaceable_leader, key, must_be_gone=must_be_gone)
         if store:
             seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
-            self._say(f"store {store} does not respond; waiting up to {seconds:g} s for the election of a new leader")
+            self._notify(
+                f"store {store} does not respond; waiting up to {seconds:g} s for the election of a new leader"
+            )
         return bool(store)
 
     def _cluster_error(self, failure: Failure) -> ClusterError:

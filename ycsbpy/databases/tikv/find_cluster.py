@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.config.settings import TikvSettings
-    from ycsbpy.jobs.job import Say
+    from ycsbpy.jobs.job import Notify
 
 __all__ = ["Cluster", "cluster_for"]
 
@@ -39,7 +39,7 @@ class Cluster:
 
 @asynccontextmanager
 async def cluster_for(
-    config: Config, tikv: TikvSettings, say: Say, *, may_start: bool = True
+    config: Config, tikv: TikvSettings, notify: Notify, *, may_start: bool = True
 ) -> AsyncIterator[Cluster]:
     """Find the cluster that the user names or that runs on this machine, or start one for the job."""
     from ycsbpy.cluster.locate import Kind, locate
@@ -49,7 +49,7 @@ async def cluster_for(
     info |= {name: str(fact) for name, fact in located.info.items()}
     if located.kind is not Kind.EMBEDDED:
         if located.kind is not Kind.GIVEN:
-            say(located.why)
+            notify(located.why)
         config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
         yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
@@ -62,7 +62,7 @@ async def cluster_for(
 
     async with MiniCluster() as cluster:
         await asyncio.to_thread(cluster.wait_replicated)
-        say(f"{located.why}: started {cluster.describe()} (not a benchmark)")
+        notify(f"{located.why}: started {cluster.describe()} (not a benchmark)")
         config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
         info |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
         yield Cluster(info, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)

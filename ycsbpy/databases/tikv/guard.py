@@ -42,7 +42,7 @@ class Guard:
     warn: Callable[[Problem], None]
     driver: DriverBase | None = None
     """An open driver, whose connection to PD the checks can share."""
-    say: Callable[[str], None] = field(default=lambda _: None)
+    notify: Callable[[str], None] = field(default=lambda _: None)
 
     def directory(self) -> PdDirectory:
         """Create a ``PdDirectory`` for the cluster. The caller must close it."""
@@ -92,7 +92,7 @@ class Guard:
         is_sign = not (self.cluster.is_embedded and self.is_users_playground())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
-        timer = asyncio.get_running_loop().call_later(_QUIET_S, self.say, waiting)
+        timer = asyncio.get_running_loop().call_later(_QUIET_S, self.notify, waiting)
         try:
             signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
         finally:

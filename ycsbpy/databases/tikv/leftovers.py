@@ -43,7 +43,9 @@ _REPORTS_S, _MEASURES_S = 12, 60
 """The time to wait for a store's report to PD (sent every 10 s), and for its next disk measurement in some versions."""
 
 
-async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, say: Callable[[str], None]) -> list[str]:
+async def clean_up(
+    deleted: Deleted, value_bytes: int, settings: TikvSettings, notify: Callable[[str], None]
+) -> list[str]:
     """Compact a deleted range if worthwhile, and return notices about what remains.
 
     ``value_bytes`` is the approximate size of one deleted value.
@@ -51,14 +53,14 @@ async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, s
     lines = []
     if (deleted.keys - deleted.with_versions) * max(value_bytes, _KEY_BYTES) >= _WORTH_COMPACTING:
         waiting = f"compacting the table's range on {counted(len(deleted.stores), 'store')} …"
-        timer = asyncio.get_running_loop().call_later(_QUIET_S, say, waiting)
+        timer = asyncio.get_running_loop().call_later(_QUIET_S, notify, waiting)
         try:
             failures = await _compact(deleted, settings)
         finally:
             timer.cancel()
         lines += _about_space(failures)
         if "" in failures.values():
-            await _let_pd_learn(deleted.keys * value_bytes, settings, say)
+            await _let_pd_learn(deleted.keys * value_bytes, settings, notify)
     if deleted.with_versions:
         reason = "API V2 keeps them" if settings.type == "raw" else "other keys or locks were between them"
         lines.append(
@@ -76,14 +78,14 @@ async def clean_up(deleted: Deleted, value_bytes: int, settings: TikvSettings, s
     return lines
 
 
-async def _let_pd_learn(size: int, settings: TikvSettings, say: Callable[[str], None]) -> None:
+async def _let_pd_learn(size: int, settings: TikvSettings, notify: Callable[[str], None]) -> None:
     """Wait until PD shows the freed disk space, if the amount is significant, so that the next load can use it."""
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
         before = await asyncio.to_thread(directory.disks)
         stale = {disk for disk in before if size > disk.available * _NOTICEABLE}
         if not stale:
             return
-        say(f"waiting up to {_REPORTS_S + _MEASURES_S} s until PD knows the free space …")
+        notify(f"waiting up to {_REPORTS_S + _MEASURES_S} s until PD knows the free space …")
         await asyncio.sleep(_REPORTS_S)
         for _ in range(_MEASURES_S):
             if stale.isdisjoint(await asyncio.to_thread(directory.disks)):

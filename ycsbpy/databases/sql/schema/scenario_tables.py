@@ -124,7 +124,7 @@ class SqlTables(ScenarioTableManager):
         return True
 
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], say: Callable[[str], None], *, at_once: bool
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
     ) -> None:
         if not (doomed := [*objects, *(await self._objects.tables(names)).values()]):
             return
@@ -140,11 +140,11 @@ class SqlTables(ScenarioTableManager):
     async def drop_statement(self, names: Sequence[str]) -> str:
         return "; ".join(map(drop_text, in_groups((await self._objects.tables(names)).values())))
 
-    async def analyze(self, names: Sequence[str], clients: int, say: Callable[[str], None]) -> None:
+    async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
         tables = [table for table in (await self._objects.tables(names)).values() if table.kind == "table"]
         statements = [f"{self._dialect.analyze} {table.reference}" for table in tables]
         calls = [partial(self._catalog.command_on_whole, statement) for statement in statements]
-        await run_concurrently(calls, clients, say, "updating the statistics")
+        await run_concurrently(calls, clients, notify, "updating the statistics")
 
     async def create_key_table(self, table: str) -> None:
         await KeyTable(self._dialect, self._catalog, table).create()

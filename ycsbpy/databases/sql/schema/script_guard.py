@@ -144,7 +144,7 @@ class ScriptGuard(Guard):
             return False
         if setting not in self._skipped_settings:
             self._skipped_settings.add(setting)
-            self.rights.say(f"skipped the setting {setting.upper()}, which would disturb replication")
+            self.rights.notify(f"skipped the setting {setting.upper()}, which would disturb replication")
         return True
 
     async def _mixes_owners(self, statement: Statement) -> str:
@@ -190,7 +190,7 @@ class ScriptGuard(Guard):
             for table in ledger.targets(mention._replace(path=mention.path and mention.path[:1]), found):
                 if not ledger.may_change(table) and table.reference not in self.rights.mistaken:
                     self.rights.mistaken.add(table.reference)
-                    self.rights.say(f"warning: {printable(str(table))} exists already, and is not this scenario's")
+                    self.rights.notify(f"warning: {printable(str(table))} exists already, and is not this scenario's")
 
     def _writes_of(self, statement: Statement) -> list[Mention]:
         """Return references to the tables whose rows a statement may change."""
@@ -315,7 +315,7 @@ class ScriptGuard(Guard):
             statement = statement._replace(actions=[each for each in statement.actions if each.verb in _ENDING])
             statement = statement._replace(builds_removal=False)
         if reason := await self._harm(statement, found, is_strict=not rights.is_ready) or mistaken_write:
-            rights.say(f"skipped in before_drop: a statement that {printable(reason, 300)}")
+            rights.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
     def _goes_with_drop(self, found: DatabaseObject) -> bool:

@@ -183,7 +183,7 @@ async def _send(
     A resumed ``after_load`` ignores "already exists" for objects that it created earlier. This does not apply in a
     transaction, which any error aborts on PostgreSQL.
     """
-    text, say = statement.step.text, guard.rights.say
+    text, notify = statement.step.text, guard.rights.notify
     may_be_repeated = guard.may_be_repeated(statement)
     await guard.sending(statement)
     guard.is_repeatable &= _is_idempotent(statement)
@@ -198,7 +198,7 @@ async def _send(
         may_pass = exists and may_be_repeated and not is_in_transaction and _DEFINITION.match(text)
         if not may_pass or not await guard.was_created_by_earlier_attempt(statement):
             raise
-        say(f"skipped a statement: {result.detail}")
+        notify(f"skipped a statement: {result.detail}")
         return Rows()
     except BaseException:
         guard.failed(statement, is_certain=False, is_script=is_script)
@@ -206,5 +206,5 @@ async def _send(
     guard.succeeded(statement)
     if may_be_repeated and _WITHOUT_NAME.match(text):
         shown = printable(" ".join(text.split()), 200)
-        say(f"warning: has no name, so it is there twice if after_load ran before: {shown}")
+        notify(f"warning: has no name, so it is there twice if after_load ran before: {shown}")
     return rows
