@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.databases.common.sampler import Look, Sampler, Seen
+from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen
 from ycsbpy.databases.common.watcher import Reading, Sample, ServerWatcher
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.known_fields import plain
@@ -39,14 +39,14 @@ def result_of(summary, *looks, apart_s=0.1):
     ],
 )
 def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
-    look = Look([Seen(Activity.ROW_LOCK, shown, 3), Seen(Activity.IDLE, "", 5)], holder=Activity.SYNC)
+    look = ActivitySample([Seen(Activity.ROW_LOCK, shown, 3), Seen(Activity.IDLE, "", 5)], holder=Activity.SYNC)
     waits = result_of(summary, look, look)
     assert waits.waits == (Wait("row_lock", TELLERS, hits=6, seconds=0.6),)
     assert (waits.samples, waits.sessions, waits.holders) == (2, 8, {"sync": 2})
 
 
 def test_no_text_is_kept_that_is_not_the_scenarios(summary):
-    looks = (Look([Seen(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
+    looks = (ActivitySample([Seen(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
     waits = result_of(summary, *looks)
     assert [(wait.statement, wait.hits) for wait in waits.waits] == [("", 3000)]
     assert "secret" not in str(plain(waits))
@@ -54,7 +54,7 @@ def test_no_text_is_kept_that_is_not_the_scenarios(summary):
 
 def test_the_time_line_of_a_long_run_stays_small(summary):
     an_hour = replace(summary, elapsed_ns=3600 * 10**9)
-    waits = result_of(an_hour, *[Look([Seen(Activity.LOG, "", 4)])] * 36_000)
+    waits = result_of(an_hour, *[ActivitySample([Seen(Activity.LOG, "", 4)])] * 36_000)
     assert 120 <= len(waits.times_s) <= 240
     assert set(waits.over_time["log"]) == {4.0}
 
@@ -118,7 +118,7 @@ def test_no_pause_is_shorter_than_the_minimum(monkeypatch, min_pause_s, shortest
         async def look():
             if len(pauses) == 30:  # the quick first samples, and as many later ones
                 enough.set()
-            return Look([])
+            return ActivitySample([])
 
         sampler = Sampler(look, 0.25, min_pause_s=min_pause_s)
         sampler.start()

@@ -80,7 +80,7 @@ def look(live):
         looking.cancel()
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("ycsbpy.fleet.live._LOOK_S", 0)
+        patch.setattr("ycsbpy.fleet.live._POLL_INTERVAL_S", 0)
         asyncio.run(for_a_moment())
 
 

@@ -14,7 +14,7 @@ from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import board, store_lines
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.timeline import Timeline, look
+from ycsbpy.observe.timeline import Timeline, fetch_sample
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
     """
     http = cluster_http(pd, tls)
     timeline = Timeline()
-    timeline.add(look(http))  # fails early if PD does not respond
+    timeline.add(fetch_sample(http))  # fails early if PD does not respond
     if as_json:
         click.echo(json.dumps(timeline.samples[-1].to_json(), indent=2))
     elif once or not sys.stdout.isatty():
@@ -65,7 +65,7 @@ def watch(http: PdHttp, timeline: Timeline, ends: Callable[[], bool]) -> None:
         try:
             while not ends():
                 try:
-                    timeline.add(look(http))
+                    timeline.add(fetch_sample(http))
                     notice = ""
                 except ClusterError as error:
                     notice = str(error)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Live"]
 
-_LOOK_S = 0.1
+_POLL_INTERVAL_S = 0.1
 
 
 class Live:
@@ -93,11 +93,11 @@ class Live:
         """Publish each second's measurements until cancelled. Waits up to one second for late workers."""
         waited = 0.0
         while True:
-            await asyncio.sleep(_LOOK_S)
+            await asyncio.sleep(_POLL_INTERVAL_S)
             ends = [one.metrics.end_ns for one in self._workers if one.is_busy and not one.metrics.are_complete]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._shown_ns + NS_PER_SECOND // 2
-            waited = waited + _LOOK_S if is_new else 0.0
+            waited = waited + _POLL_INTERVAL_S if is_new else 0.0
             if is_new and (max(ends) - min(ends) < NS_PER_SECOND // 2 or waited >= 1.0):
                 self._show(max(ends))
                 waited = 0.0

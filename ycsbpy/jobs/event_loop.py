@@ -23,7 +23,7 @@ __all__ = ["JobLoop", "run_and_close", "run_blocking", "stopped_by_signals"]
 T = TypeVar("T")
 
 _CLEAN_UP_S = 2.0
-_SIGNAL_LOOK_S = 1.0
+_SIGNAL_POLL_S = 1.0
 """How often ``run_blocking`` lets Python handle signals. A signal that arrives just before a wait does not end that
 wait. The interval is long, because each wake-up takes the GIL from the job."""
 
@@ -99,7 +99,7 @@ def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] |
         done = thread.submit(run_and_close, loop, task)
         while True:
             try:
-                if wait([done], _SIGNAL_LOOK_S).done:
+                if wait([done], _SIGNAL_POLL_S).done:
                     return done.result()
             except KeyboardInterrupt:
                 with suppress(RuntimeError):  # the event loop is closed, so the work has ended

@@ -56,7 +56,7 @@ API_MISMATCH = re.compile(r"api version in request does not match|ApiVersionNotM
 
 def read_regions(
     snapshot: Snapshot,
-    look: Callable[[bytes, bytes], Snapshot],
+    fetch_snapshot: Callable[[bytes, bytes], Snapshot],
     tls: TlsFiles | None = None,
     *,
     within_s: float = WITHIN_S,
@@ -65,7 +65,7 @@ def read_regions(
 ) -> LeaderReads:
     """Read one key of each Region through its leader.
 
-    ``look`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after the current
+    ``fetch_snapshot`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after the current
     group. Raises ``ClusterError`` if PD does not respond.
     """
     reader, regions = _Reader(tls), iter(snapshot.regions)
@@ -73,8 +73,8 @@ def read_regions(
     while not reader.store_errors and (group := tuple(islice(regions, GROUP))):
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
-        look_again = partial(look, group[0].start, group[-1].end)
-        seconds += reader.read_with_retries(replace(snapshot, regions=group), look_again, within_s, retry_s)
+        refetch = partial(fetch_snapshot, group[0].start, group[-1].end)
+        seconds += reader.read_with_retries(replace(snapshot, regions=group), refetch, within_s, retry_s)
         read += len(reader.read_region_ids)
         without_key += reader.without_key
         refused |= reader.refused
@@ -93,7 +93,7 @@ class _Reader:
         self.refused: dict[int, str] = {}
 
     def read_with_retries(
-        self, snapshot: Snapshot, look: Callable[[], Snapshot], within_s: float, retry_s: float
+        self, snapshot: Snapshot, fetch_snapshot: Callable[[], Snapshot], within_s: float, retry_s: float
     ) -> float:
         """Read a group of Regions, retrying rejected reads. Return the elapsed seconds, excluding PD requests."""
         self.read_region_ids, seconds, deadline = set(), 0.0, math.inf
@@ -105,7 +105,7 @@ class _Reader:
             if self.store_errors or not self.refused or now >= deadline or seconds >= within_s:
                 return seconds
             time.sleep(PAUSE_S)
-            snapshot = look()
+            snapshot = fetch_snapshot()
 
     def read(self, snapshot: Snapshot, seconds: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["Event", "Sample", "Sampling", "Timeline", "look"]
+__all__ = ["Event", "Sample", "Sampling", "Timeline", "fetch_sample"]
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
@@ -74,7 +74,7 @@ class Event:
     text: str
 
 
-def look(pd: PdHttp) -> Sample:
+def fetch_sample(pd: PdHttp) -> Sample:
     """Query PD for counts only, which is cheap even with many Regions. Raises ``ClusterError``.
 
     The total number of Regions comes from ``/stats/region?count``, the counts per store from ``/stores``.
@@ -234,5 +234,5 @@ class Sampling:
     def _run(self) -> None:
         while not self._ended.is_set():
             with suppress(ClusterError):
-                self._timeline.add(look(self._pd))
+                self._timeline.add(fetch_sample(self._pd))
             self._ended.wait(self._every_s)

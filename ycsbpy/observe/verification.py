@@ -54,13 +54,13 @@ def verify_replication(
     ``timeout_s`` seconds until it passes; 0 checks once. ``notify`` receives the progress on a large cluster.
     """
     http = _http(pd)
-    look = partial(take_snapshot, http, notify=notify)
+    fetch_snapshot = partial(take_snapshot, http, notify=notify)
 
     def judge(snapshot: Snapshot) -> Verdict:
         verdict = replication(snapshot)
         return _read_leaders(http, snapshot, verdict, notify) if verdict.good else verdict
 
-    return wait_for(look, judge, timeout_s=timeout_s, progress=progress)
+    return wait_for(fetch_snapshot, judge, timeout_s=timeout_s, progress=progress)
 
 
 def verify_balance(
@@ -86,9 +86,9 @@ def verify_balance(
         return balance(snapshot, new_stores=new_stores, tolerance=tolerance)
 
     http = _http(pd)
-    look = partial(take_snapshot, http, notify=notify)
+    fetch_snapshot = partial(take_snapshot, http, notify=notify)
     result = wait_for(
-        look,
+        fetch_snapshot,
         judge,
         timeout_s=max(timeout_s, stable_s),
         stable_s=stable_s,

@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 __all__ = ["VerificationResult", "wait_for"]
 
-LOOK_EVERY_S = 2.0
-BUSY_LOOK_EVERY_S = 15.0
+SNAPSHOT_INTERVAL_S = 2.0
+BUSY_SNAPSHOT_INTERVAL_S = 15.0
 """The interval between full snapshots while PD runs operators. They then serve only to show progress."""
-PAUSE_PER_LOOK = 10
+SNAPSHOT_PAUSE_FACTOR = 10
 """The minimum pause between two full snapshots, as a multiple of the time that one takes."""
 
 
@@ -83,12 +83,12 @@ def wait_for(
     good_since: float | None = None
     last_fingerprint: object = None
     last: VerificationResult | None = None
-    looks = _Looks(look, glance, now)
+    poller = _SnapshotPoller(look, glance, now)
     while True:
         problem: ClusterError | None = None
         ends_at = min(begun + timeout_s, moved_at + rest_s if good_since is None else good_since + stable_s)
         try:
-            snapshot, is_whole = looks.take(None if now() >= ends_at else last)
+            snapshot, is_whole = poller.take(None if now() >= ends_at else last)
         except ClusterError as error:
             problem, good_since = error, None
         else:
@@ -120,10 +120,10 @@ def wait_for(
 
 
 @dataclass(slots=True)
-class _Looks:
+class _SnapshotPoller:
     """Polls PD, choosing between a full snapshot and a cheap refresh of the stores and operators."""
 
-    look: Callable[[], Snapshot]
+    fetch_full: Callable[[], Snapshot]
     glance: Callable[[Snapshot], Snapshot] | None
     now: Callable[[], float]
     looked_at: float = 0.0
@@ -134,11 +134,14 @@ class _Looks:
         """Return the next snapshot, and whether it is a full one. Passing ``None`` forces a full snapshot."""
         began = self.now()
         if self.glance is not None and last is not None:
-            pause = max(BUSY_LOOK_EVERY_S if last.snapshot.operators else LOOK_EVERY_S, PAUSE_PER_LOOK * self.took_s)
+            pause = max(
+                BUSY_SNAPSHOT_INTERVAL_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
+                SNAPSHOT_PAUSE_FACTOR * self.took_s,
+            )
             is_outdated = not last.verdict.good or _counts(last.snapshot) != self.counts
             if not is_outdated or began - self.looked_at < pause:
                 return self.glance(last.snapshot), False
-        snapshot = self.look()
+        snapshot = self.fetch_full()
         self.looked_at = self.now()
         self.took_s, self.counts = self.looked_at - began, _counts(snapshot)
         return snapshot, True

@@ -22,7 +22,7 @@ COPIES_IN_FLIGHT = 4
 _CONTAINER_LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 _RESERVE = 256 * 2**20
 """Memory kept free for threads, operations in flight and the report. Libraries crash when memory is exhausted."""
-_LOOK_EACH = 8 * 2**20
+_CHECK_INTERVAL_BYTES = 8 * 2**20
 
 
 def memory_limit() -> int:
@@ -73,7 +73,7 @@ class Growth:
     def add(self, size: int) -> None:
         """Account for about ``size`` more bytes, and periodically check the free memory."""
         self._unchecked += size
-        if self._unchecked >= _LOOK_EACH:
+        if self._unchecked >= _CHECK_INTERVAL_BYTES:
             self._unchecked = 0
             if free_memory() < size:
                 raise _Full(f"{self._what} is full")

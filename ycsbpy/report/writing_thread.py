@@ -13,7 +13,7 @@ __all__ = ["WritingThread"]
 
 _LAST_S = 1.0
 """How long ``finish`` waits for a slow reader after ``give_up``."""
-_SIGNAL_LOOK_S = 0.2
+_SIGNAL_POLL_S = 0.2
 """How often ``finish`` lets Python handle signals. A signal that arrives just before a wait does not end that wait."""
 
 
@@ -37,7 +37,7 @@ class WritingThread:
 
     def finish(self) -> bool:
         """Wait until all chunks are written or ``give_up`` is called. Return whether the thread finished."""
-        while not self._over.wait(_SIGNAL_LOOK_S):
+        while not self._over.wait(_SIGNAL_POLL_S):
             pass
         self._thread.join(_LAST_S)
         return not self._thread.is_alive()

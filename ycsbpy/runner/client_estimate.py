@@ -159,7 +159,7 @@ class ClientEstimate:
         self._so_far = so_far
         self._is_decided = False
 
-    def look(self, window: Window) -> None:
+    def check_window(self, window: Window) -> None:
         """Check the client count once, at the first window that has a reliable mean service time."""
         if self._is_decided or not (service_ns := _steady_mean_ns(window)):
             return

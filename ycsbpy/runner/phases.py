@@ -273,9 +273,9 @@ class _PhaseRun:
         self._collect_counts()
         window = self._collector.take(now, stores=self._stores)
         if self._dispenser.schedule:
-            self._clients.look(window)
+            self._clients.check_window(window)
         counts = self._counts()
-        self._watch.look(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
+        self._watch.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
             Progress(

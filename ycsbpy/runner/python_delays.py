@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
 
-_LOOK_S = 0.02
+_SAMPLE_INTERVAL_S = 0.02
 _MIN_DELAY_NS = 200_000_000
 _BLOCKED_SHARE = 0.1
 _STALLED_SHARE = 0.01
@@ -75,7 +75,7 @@ class DelayWatch:
     def __enter__(self) -> Self:
         self._before = _thread_times()
         self._response_wait_ns = -_response_wait_ns(self._adapter)
-        self._thread = threading.Thread(target=self._look, args=(threading.get_ident(),), daemon=True)
+        self._thread = threading.Thread(target=self._sample_stacks, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
 
@@ -114,9 +114,9 @@ class DelayWatch:
             f"blocking, or {advice}",
         )
 
-    def _look(self, thread: int) -> None:
+    def _sample_stacks(self, thread: int) -> None:
         last_ns, last_begun = time.monotonic_ns(), -1
-        while not self._over.wait(_LOOK_S):
+        while not self._over.wait(_SAMPLE_INTERVAL_S):
             location = _users_line(sys._current_frames().get(thread))  # noqa: SLF001  documented
             now_ns, begun = time.monotonic_ns(), self._begun()
             if location:
@@ -132,12 +132,12 @@ class ThreadsWatch:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
         self._began_ns = time.monotonic_ns()
         self._ends: list[tuple[int, int, int]] = []
-        self._looks = self._held = 0
+        self._samples = self._held = 0
         self._over = threading.Event()
 
     def __enter__(self) -> None:
         if self._has_server:
-            threading.Thread(target=self._look, daemon=True).start()
+            threading.Thread(target=self._sample_gil_waits, daemon=True).start()
 
     def __exit__(self, *_: object) -> None:
         self._over.set()
@@ -154,17 +154,17 @@ class ThreadsWatch:
         busy = cpu_ns / (max(self._ends)[0] - self._began_ns)
         if busy > _OUTSIDE_PYTHON:
             busy = 0
-        if self._looks >= _MIN_SAMPLES:
-            busy = max(busy, self._held / self._looks)
+        if self._samples >= _MIN_SAMPLES:
+            busy = max(busy, self._held / self._samples)
         return busy_problem(ClientLoad(1, busy, 0), 0, advice)
 
-    def _look(self) -> None:
+    def _sample_gil_waits(self) -> None:
         while not self._over.is_set():
             waited_before = _thread_times()[2]
-            due_ns = time.monotonic_ns() + _LOOK_S * 1e9
-            time.sleep(_LOOK_S)
+            due_ns = time.monotonic_ns() + _SAMPLE_INTERVAL_S * 1e9
+            time.sleep(_SAMPLE_INTERVAL_S)
             late_ns = time.monotonic_ns() - due_ns
-            self._looks += 1
+            self._samples += 1
             if late_ns - (_thread_times()[2] - waited_before) > _HELD_NS:
                 self._held += 1
 

@@ -52,7 +52,7 @@ SIGTERM."""
 
 
 class Watch:
-    """Monitors one phase for stalls, errors and missing records. Call ``look`` once per window, with monotonic
+    """Monitors one phase for stalls, errors and missing records. Call ``poll`` once per window, with monotonic
     times."""
 
     def __init__(
@@ -76,7 +76,7 @@ class Watch:
         self._succeeded = self._errors = self._affected = 0
         self._in_vain_ns = 0
 
-    def look(
+    def poll(
         self,
         now_ns: int,
         by_kind: Mapping[str, Accounting],

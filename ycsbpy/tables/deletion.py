@@ -35,7 +35,7 @@ FORMAT = Format("note of a drop", key="format")
 
 _ROWS_AT_ONCE = 256
 _PROGRESS_S = 2.0
-_LOOK_S = 5.0
+_CHECK_TIMEOUT_S = 5.0
 
 
 @dataclass(slots=True)
@@ -117,7 +117,7 @@ class Deletion:
         self._heartbeat: Heartbeat | None = None
         self._is_untouched = DROPPING not in table.metadata
         self._first_chosen: list[bytes] = []
-        self._only_looks = False
+        self._is_counting_only = False
         self.say = notify
         self._last_progress_s = time.monotonic()
 
@@ -183,11 +183,11 @@ class Deletion:
         if not first and isinstance(error, UsageError):
             return True
         try:
-            async with asyncio.timeout(_LOOK_S):
+            async with asyncio.timeout(_CHECK_TIMEOUT_S):
                 if not first:
                     return not self.result.is_whole and not await table.is_empty()
                 if isinstance(error, YcsbpyError):
-                    self._only_looks = True
+                    self._is_counting_only = True
                     await table.catalog.drop(table.name, self)
         except _FirstKeysCounted as found:
             return found.count == len(first)
@@ -232,7 +232,7 @@ class Deletion:
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
-        if self._only_looks:
+        if self._is_counting_only:
             first = self._first_chosen
             found = [len(await rows(first[at : at + _ROWS_AT_ONCE])) for at in range(0, len(first), _ROWS_AT_ONCE)]
             raise _FirstKeysCounted(sum(found))

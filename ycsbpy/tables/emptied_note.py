@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = ["record_load_end", "record_run_end", "record_run_start"]
 
 _TEXT = json.dumps(Format("note of emptied tables", key="format").marker)
-_LOOK_S = 5.0
+_CHECK_TIMEOUT_S = 5.0
 
 
 async def record_run_start(table: Table) -> None:
@@ -29,7 +29,7 @@ async def record_run_end(table: Table) -> None:
     """Remove the "emptied" marker unless the tables are empty. Raises ``ClusterError`` or ``TimeoutError``."""
     if EMPTIED not in table.written or table.is_lost:
         return
-    async with asyncio.timeout(_LOOK_S):
+    async with asyncio.timeout(_CHECK_TIMEOUT_S):
         if not await table.is_empty():
             await table.delete(EMPTIED)
         if await table.is_empty():  # another load generator may have just deleted the marker or the last row

@@ -56,7 +56,7 @@ class LoadCheck:
     async def run(self, heartbeat: Heartbeat, notify: Callable[[str], None]) -> None:
         job, table = self._job, self._table
         if self._checkpointer.needs_quiet:
-            await heartbeat.look_between_beats()
+            await heartbeat.poll_between_beats()
             table.load = None
             if self._checkpointer.is_in_doubt:
                 await self._checkpointer.take_back(self._checkpointer.part.first)
@@ -72,7 +72,7 @@ class LoadCheck:
                     await self._read_sample()
         if table.load is None:
             return
-        await heartbeat.look_between_beats()
+        await heartbeat.poll_between_beats()
         try:
             if not table.is_lost and (self._share_gone or self._has_errors or table.load.suspects):
                 await self._search(notify)

@@ -82,10 +82,10 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
 
     Other shards check only the metadata, because the first shard may be resetting the tables.
     """
-    looks_at_tables = table.uses_metadata and job.settings.shard.index == 0
-    if looks_at_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
+    inspect_tables = table.uses_metadata and job.settings.shard.index == 0
+    if inspect_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
         report(make_problem(Kind.SCHEMA_CHANGED, changes))
-    state = await state_of(table, job.config, records, looks_at_tables=looks_at_tables)
+    state = await state_of(table, job.config, records, inspect_tables=inspect_tables)
     if state.condition is Condition.FOREIGN:
         is_empty = await table.is_empty()
         ending = (
@@ -151,7 +151,7 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
     await check_not_dropped(table)
     if config.integer("recordcount"):
         wanted = Part.of(config)
-        state = await state_of(table, config, range(wanted.first, wanted.end), looks_at_tables=table.uses_metadata)
+        state = await state_of(table, config, range(wanted.first, wanted.end), inspect_tables=table.uses_metadata)
         if state.condition in (Condition.LOST, Condition.INCOMPLETE):
             raise DataIntegrityError(state.reason)
 

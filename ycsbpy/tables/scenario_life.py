@@ -149,7 +149,7 @@ class ScenarioLifecycle(DataLifecycle):
         if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops and table.manifest is not None:
-            earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), looks_at_tables=False)
+            earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), inspect_tables=False)
             implied = implied_by_parts(job.config) if earlier.condition is Condition.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 

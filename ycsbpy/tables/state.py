@@ -50,15 +50,15 @@ class TableState(NamedTuple):
 
 
 async def state_of(
-    table: Table, config: Config, records: range | None = None, *, looks_at_tables: bool = True
+    table: Table, config: Config, records: range | None = None, *, inspect_tables: bool = True
 ) -> TableState:
     """Determine the table's load state for a command that needs ``records``, by default all.
 
-    The metadata must have been read, and is the only source unless ``looks_at_tables`` is set. Raises ``ClusterError``.
+    The metadata must have been read, and is the only source unless ``inspect_tables`` is set. Raises ``ClusterError``.
     """
     state = _state_by_progress(table, config, records)
     catalog = table.catalog
-    if not isinstance(catalog, ScenarioTables) or not catalog.names or not looks_at_tables:
+    if not isinstance(catalog, ScenarioTables) or not catalog.names or not inspect_tables:
         return state
     assert isinstance(config, LoadConfig)
     ownership = await catalog.inventory.ownership()

@@ -39,7 +39,7 @@ FORMAT = Format("user of a table", key="format")
 BEAT_S = 1.0
 HEARTBEAT_TIMEOUT_S = 3.5
 """A command counts as dead if its heartbeat does not change for this long."""
-_LOOK_S = 0.2
+_POLL_INTERVAL_S = 0.2
 _READ_S = 5.0
 _ENTRIES_READ_PER_BEAT = 32
 _OLD_S = 600.0
@@ -123,7 +123,7 @@ async def _first_alive(table: Table, matters: Callable[[User], bool], own: str =
         if not alive and time.monotonic() > deadline:
             table.stale_heartbeats |= {name: table.metadata[name] for name in users}
             return None
-        await asyncio.sleep(_LOOK_S)
+        await asyncio.sleep(_POLL_INTERVAL_S)
         await table.refresh()
     return None
 
@@ -198,7 +198,7 @@ class Heartbeat:
             self._beats += 1
             is_turn = self._beats % (1 + len(self._table.metadata) // _ENTRIES_READ_PER_BEAT) == 0
             if self._user.is_admitted and (is_turn or self._is_overdue()):
-                if not await self.look(_READ_S):
+                if not await self.poll(_READ_S):
                     return  # a new heartbeat would hide the loss of the old one
                 self._warn_of_collision()
                 await self._forget_killed()
@@ -211,15 +211,15 @@ class Heartbeat:
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
-    async def look_between_beats(self) -> None:
+    async def poll_between_beats(self) -> None:
         """Poll the metadata now, holding the lock so that no heartbeat is written during the read."""
         async with self._lock:
-            await self.look(_READ_S)
+            await self.poll(_READ_S)
 
     def _is_overdue(self) -> bool:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
-    async def look(self, seconds: float) -> bool:
+    async def poll(self, seconds: float) -> bool:
         """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
         expected = set(self._table.known)
         try:
@@ -352,7 +352,7 @@ async def using(
             await heartbeat.enter()
             yield heartbeat
         if stop is not None and (table.is_cached or not stop.reason):
-            await heartbeat.look(_READ_S)
+            await heartbeat.poll(_READ_S)
     finally:
         progress = [name for name in table.written if table.is_lost and name.startswith(load_parts.PREFIX)]
         await table.delete(heartbeat.name, *progress)

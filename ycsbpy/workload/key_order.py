@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["KeyOrder", "KeyOrderSlot"]
 
 _READS = frozenset((OpKind.READ, OpKind.SCAN))
-_LOOK_EVERY_S = 0.1
+_POLL_INTERVAL_S = 0.1
 
 
 class _Turn:
@@ -98,7 +98,7 @@ class KeyOrderSlot:
         they may hang."""
         self._wake_by((begun := threading.Event()).set)
         while self.must_wait and not stopped.is_set():
-            begun.wait(_LOOK_EVERY_S)
+            begun.wait(_POLL_INTERVAL_S)
 
     def _wake_by(self, wake: Callable[[], None]) -> None:
         assert self._turn is not None

@@ -34,7 +34,7 @@ namespace ycsbpy::engine {
 ///     `interrupt`: end the operation
 ///     `serve`: handle events, call `run_timers`, and send; call `queue_has_nudged` for `kQueueNews`
 ///     `flush_all`: send buffered requests
-///     `next_look_ns`: return the latest time for the next pass
+///     `next_poll_ns`: return the latest time for the next pass
 ///     `wind_up`: close the connections
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
@@ -207,7 +207,7 @@ class ClientLoop : public LoopThread {
     }
 
     [[nodiscard]] std::int64_t wake_at() noexcept {
-        std::int64_t at = has_queue_news() ? 0 : self().next_look_ns();
+        std::int64_t at = has_queue_news() ? 0 : self().next_poll_ns();
         const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
         if (!_timers.empty()) {
             earlier(_timers.top().at);

@@ -25,10 +25,10 @@ class LoopThread {
 
     // ---- results; other threads may call these only inside `between_passes`
 
-    template <class Look>
-    void between_passes(Look&& look) {
+    template <class Function>
+    void between_passes(Function&& function) {
         const std::lock_guard lock(_counts_mutex);
-        look();
+        function();
     }
     [[nodiscard]] Recorder& recorder() noexcept { return _recorder; }
     [[nodiscard]] const Recorder& recorder() const noexcept { return _recorder; }

@@ -172,7 +172,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _closed.clear();
     }
 
-    [[nodiscard]] std::int64_t next_look_ns() const noexcept { return _matchable.empty() ? _next_tick_ns : 0; }
+    [[nodiscard]] std::int64_t next_poll_ns() const noexcept { return _matchable.empty() ? _next_tick_ns : 0; }
 
     void take_mail() {
         for (auto& letter : _shared.mailboxes[_number].take()) {

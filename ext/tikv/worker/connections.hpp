@@ -148,13 +148,13 @@ class Connections {
         return nullptr;
     }
 
-    /// Check for each connection whether its store still responds, then call `look(connection)`.
-    template <class Look>
-    void check_responses(std::int64_t now, Look&& look) {
+    /// Check for each connection whether its store still responds, then call `visit(connection)`.
+    template <class Visit>
+    void check_responses(std::int64_t now, Visit&& visit) {
         for (std::uint32_t number = 0; number < _all.size(); ++number) {
             if (_all[number] != nullptr) {
                 _all[number]->check_responses(now);
-                look(*_all[number]);
+                visit(*_all[number]);
                 mark_dirty(number);
             }
         }

@@ -177,15 +177,15 @@ class PdQueryQueue {
 
     [[nodiscard]] std::int64_t next_due() const noexcept {
         std::int64_t first = _pd_leader.is_wanted ? _pd_leader.due_ns : -1;
-        const auto look = [&](const auto& topics) {
+        const auto scan = [&](const auto& topics) {
             for (const auto& [name, topic] : topics) {
                 if (topic.is_wanted && (first < 0 || topic.due_ns < first)) {
                     first = topic.due_ns;
                 }
             }
         };
-        look(_ranges);
-        look(_stores);
+        scan(_ranges);
+        scan(_stores);
         return first;
     }
 

@@ -54,7 +54,7 @@ class UnresponsiveStores {
             }
         });
         if (some_are_late) {
-            look_for_new_leaders(now);
+            redirect_to_new_leaders(now);
         }
         for (const std::uint64_t store_id : _stores.to_retry(now)) {  // also if no operation waits for the store
             if (const std::string* const address = self()._regions.snapshot()->address(store_id); address != nullptr) {
@@ -117,7 +117,7 @@ class UnresponsiveStores {
 
     /// Query PD for the current leaders of overdue requests, and redirect the requests whose leader has moved. A store
     /// can stall some requests while it responds to PINGs and other requests, for example if its disk hangs.
-    void look_for_new_leaders(std::int64_t now) {
+    void redirect_to_new_leaders(std::int64_t now) {
         for (std::uint32_t index = 0; index < self()._clients.size(); ++index) {
             Client& client = self()._clients[index];
             if (client.wait != Wait::response) {

@@ -229,7 +229,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    [[nodiscard]] std::int64_t next_look_ns() const noexcept {
+    [[nodiscard]] std::int64_t next_poll_ns() const noexcept {
         const std::int64_t next_try = _timestamps.next_try_ns();
         return next_try >= 0 ? std::min(next_check_ns(), next_try) : next_check_ns();
     }

@@ -91,7 +91,7 @@ def test_a_session_is_killed_only_where_it_is_seen(node, more, kills, has_ended,
     session = session_name("{ours} 9a2b 4000 {host}\n{client}\nca1e291d,fca1bd55".format(**facts), facts["ours"])
     reached = session_name("{reached} {process} 4000 {host}".format(**facts), facts["reached"])
     monkeypatch.setattr(cancel, "query_texts", Node.rows)
-    monkeypatch.setattr(cancel, "LOOKS_S", (0, 0))
+    monkeypatch.setattr(cancel, "KILL_POLL_DELAYS_S", (0, 0))
     node = Node(**node)
     ended = asyncio.run(cancel.TidbLeftover("TiDB", session, None).end_session(node, session, reached))
     assert (node.kills, ended) == (kills, has_ended)

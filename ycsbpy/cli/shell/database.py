@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Database"]
 
-LOOK_S = 0.05
+INTERRUPT_POLL_S = 0.05
 """The longest delay until Ctrl-C is noticed, in seconds."""
 
 
@@ -157,4 +157,4 @@ def _record_interrupts() -> Iterator[list[int]]:
 def _wait(waiting: Future[Any], interrupts: list[int]) -> None:
     """Wait until the future is done or an interrupt was recorded."""
     while not interrupts and not waiting.done():
-        wait([waiting], LOOK_S)
+        wait([waiting], INTERRUPT_POLL_S)

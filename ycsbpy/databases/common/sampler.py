@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Look", "Sampler", "Seen", "name_of_sessions", "without_values"]
+__all__ = ["ActivitySample", "Sampler", "Seen", "name_of_sessions", "without_values"]
 
 _POLL_TIMEOUT_S = 3.0
 _STOP_TIMEOUT_S = 0.2
@@ -59,7 +59,7 @@ class Seen(NamedTuple):
     sessions: int
 
 
-class Look(NamedTuple):
+class ActivitySample(NamedTuple):
     """One sample of session activity.
 
     ``holder`` is the activity of the session whose lock blocks others, if known. If that session belongs to another
@@ -92,14 +92,14 @@ class Sampler:
 
     def __init__(
         self,
-        look: Callable[[], Awaitable[Look]],
+        poll: Callable[[], Awaitable[ActivitySample]],
         pause_s: float,
         *,
         min_pause_s: float = 0.0,
         has_pooler: bool = False,
         close: Callable[[], None] = lambda: None,
     ) -> None:
-        self._look, self._pause_s, self._has_pooler, self._close = look, pause_s, has_pooler, close
+        self._poll, self._pause_s, self._has_pooler, self._close = poll, pause_s, has_pooler, close
         self._min_pause_s = min_pause_s
         self._task: asyncio.Task[None] | None = None
         self._is_polling = self._must_stop = False
@@ -138,21 +138,21 @@ class Sampler:
         while not self._must_stop:
             min_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
             await asyncio.sleep(random.uniform(min_s, max_s))  # noqa: S311  no secret
-            look = await self._look_in_time()
+            sample = await self._poll_with_timeout()
             now_s = time.monotonic()
-            if look is None:
+            if sample is None:
                 pause_s = _PAUSE_AFTER_FAILURE_S
             else:
-                self.add(look, now_s - last_s, time.time())
+                self.add(sample, now_s - last_s, time.time())
                 pause_s = self._pause_s if self._samples >= _FIRST_SAMPLES else min(self._pause_s, _FIRST_PAUSES_S)
                 pause_s *= max(1.0, self._max_sessions / _CHEAP_SESSIONS)
             last_s = now_s
 
-    async def _look_in_time(self) -> Look | None:
+    async def _poll_with_timeout(self) -> ActivitySample | None:
         self._is_polling = True
         try:
             async with asyncio.timeout(_POLL_TIMEOUT_S):
-                return await self._look()
+                return await self._poll()
         except TimeoutError:
             self._why_failed = f"no response within {_POLL_TIMEOUT_S:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the run must go on
@@ -162,17 +162,17 @@ class Sampler:
         self._failures += 1
         return None
 
-    def add(self, look: Look, seconds: float, wall_s: float) -> None:
+    def add(self, sample: ActivitySample, seconds: float, wall_s: float) -> None:
         """Add a sample, weighted by the ``seconds`` that it covers."""
         self._samples += 1
-        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in look.seen))
-        if look.holder is not None:
-            self._holders[look.holder.value] += 1
-            self._foreign_session = look.foreign_session or self._foreign_session
+        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in sample.seen))
+        if sample.holder is not None:
+            self._holders[sample.holder.value] += 1
+            self._foreign_session = sample.foreign_session or self._foreign_session
         period = self._current_period()
         period.samples += 1
         period.wall_s += wall_s
-        for activity, text, sessions in look.seen:
+        for activity, text, sessions in sample.seen:
             if activity is Activity.IDLE:
                 continue
             key = activity.value, text

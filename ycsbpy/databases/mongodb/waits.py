@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from pymongo.read_preferences import Primary, Secondary
 
-from ycsbpy.databases.common.sampler import Look, Sampler, Seen
+from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
@@ -33,13 +33,13 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
     command = sample_command(client.options.pool_options.appname or "")
     waits_for_replicas = setup is None or setup.copies != 1
 
-    async def look() -> Look:
+    async def poll() -> ActivitySample:
         seen = _seen_in(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
         if client.read_preference.mode != Primary().mode:
             seen += await _on_secondaries(client, command)
-        return Look(seen)
+        return ActivitySample(seen)
 
-    return Sampler(look, _PAUSE_S)
+    return Sampler(poll, _PAUSE_S)
 
 
 async def _on_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[Seen]:

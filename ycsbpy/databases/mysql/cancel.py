@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["LOOKS_S", "SESSION", "WHO_AM_I", "MysqlLeftover", "SessionName", "session_name"]
+__all__ = ["KILL_POLL_DELAYS_S", "SESSION", "WHO_AM_I", "MysqlLeftover", "SessionName", "session_name"]
 
 SESSION = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
 """An SQL expression that identifies the session and the server process. A UUID ends with the machine's address and a
 random number chosen at server start."""
 WHO_AM_I = f"SELECT {SESSION} LIMIT 1"
 
-LOOKS_S = (0.005, 0.02, 0.1)
+KILL_POLL_DELAYS_S = (0.005, 0.02, 0.1)
 _PASSING = (ER.SERVER_SHUTDOWN, ER.QUERY_INTERRUPTED, 1927, 1969, 3024)
 """The error codes for which ``KILL`` is retried: the server is shutting down, or has interrupted the ``KILL`` or its
 connection."""
@@ -97,7 +97,7 @@ class MysqlLeftover(Leftover):
             return False
         if reached.process != session.process:  # the server has restarted
             return True
-        for seconds in LOOKS_S:
+        for seconds in KILL_POLL_DELAYS_S:
             try:
                 await connection.command(f"KILL CONNECTION {session.number}")
             except MySQLError as error:

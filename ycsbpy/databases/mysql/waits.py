@@ -15,7 +15,7 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import Look, Sampler, Seen, without_values
+from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen, without_values
 from ycsbpy.databases.sql.sample_connection import SampleConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SESSIONS", "SESSION_TAG_COLUMN", "look_of", "mysql_sampler"]
+__all__ = ["SESSIONS", "SESSION_TAG_COLUMN", "mysql_sampler", "parse_activity_sample"]
 
 _PAUSE_S = 0.25
 _MIN_PAUSE_S = 0.105
@@ -74,19 +74,21 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
                 del lock_queries[0]
         return ()
 
-    async def look() -> Look:
+    async def poll() -> ActivitySample:
         rows = await connection.rows(SESSIONS)
         benchmark_sessions.update(number for number, *_, is_marked in rows if is_marked)
         sessions = [row[:-1] for row in rows]
         active = sum(text is not None for *_, text in sessions)
-        return look_of(sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), benchmark_sessions)
+        return parse_activity_sample(
+            sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), benchmark_sessions
+        )
 
-    return Sampler(look, _PAUSE_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
+    return Sampler(poll, _PAUSE_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
 
 
-def look_of(
+def parse_activity_sample(
     sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], benchmark_sessions: set[int]
-) -> Look:
+) -> ActivitySample:
     """Build an activity sample from the rows of ``SESSIONS`` and ``_ROW_LOCKS``. Newly recognised benchmark sessions
     are added to the given set of ids."""
     waiting = {number for number, waits in row_locks if waits}
@@ -102,13 +104,13 @@ def look_of(
     seen = [Seen(activity, text, count) for (activity, text), count in found.items()]
     holder = next((number for number, waits in row_locks if not waits), None)
     if Activity.RUNNING in activities.values() and any(_OF_ENGINE in (state or b"") for _, _, state, _ in sessions):
-        return Look(seen, Activity.RUNNING)
+        return ActivitySample(seen, Activity.RUNNING)
     if holder is None or waiting.isdisjoint(activities):
-        return Look(seen)
+        return ActivitySample(seen)
     if holder not in activities:
-        return Look(seen, Activity.FOREIGN, f"id {holder} in SHOW PROCESSLIST")
+        return ActivitySample(seen, Activity.FOREIGN, f"id {holder} in SHOW PROCESSLIST")
     activity = Activity.IN_TRANSACTION if activities[holder] is Activity.IDLE else activities[holder]
-    return Look(seen, None if activity in LOCKS else activity)
+    return ActivitySample(seen, None if activity in LOCKS else activity)
 
 
 def _activity(state: str, text: str, *, waits_for_row: bool) -> Activity:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import Look, Sampler, Seen
+from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen
 from ycsbpy.databases.sql.sample_connection import SampleConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.waits import LOCKS, Activity
@@ -77,13 +77,13 @@ _BY_TYPE = {"": Activity.RUNNING, "lwlock": Activity.LATCH, "bufferpin": Activit
 def postgres_sampler(calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool) -> Sampler:
     connection = SampleConnection(calls, spare, has_pooler=has_pooler)
 
-    async def look() -> Look:
-        return _look_of(await connection.rows(SAMPLE))
+    async def poll() -> ActivitySample:
+        return _parse_activity_sample(await connection.rows(SAMPLE))
 
-    return Sampler(look, _PAUSE_S, has_pooler=has_pooler, close=connection.close)
+    return Sampler(poll, _PAUSE_S, has_pooler=has_pooler, close=connection.close)
 
 
-def _look_of(rows: Sequence[Sequence[Any]]) -> Look:
+def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:
     """Build an activity sample from the rows of ``SAMPLE``."""
     seen, holder = [], None
     for *texts, sessions in rows:
@@ -92,10 +92,10 @@ def _look_of(rows: Sequence[Sequence[Any]]) -> Look:
         if sessions:
             seen.append(Seen(activity, query, sessions))
         elif not state:
-            return Look(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
+            return ActivitySample(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
         elif activity not in LOCKS:  # else it has got the lock during this sample
             holder = activity
-    return Look(seen, holder)
+    return ActivitySample(seen, holder)
 
 
 def _activity(state: str, kind: str, event: str) -> Activity:

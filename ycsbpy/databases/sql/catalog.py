@@ -109,12 +109,12 @@ class SqlCatalog(Catalog):
 
     async def create(self, table: str) -> None:
         """Create the table unless it exists. Raises ``UsageError`` if an existing table cannot hold the records."""
-        layout = await self.look_at(table)
+        layout = await self.refresh_layout(table)
         if not layout.exists:
             fields = self._statements.fields
             create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._length)
             await self.run_admin(create, *_CREATED_MEANWHILE)
-            await self.look_at(table)
+            await self.refresh_layout(table)
         self.check_columns(table, writes=True)
         await self.choose_insert(table)
 
@@ -122,7 +122,7 @@ class SqlCatalog(Catalog):
         await self._command_on_table(self._dialect.analyze, table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        layout = await self.look_at(table)
+        layout = await self.refresh_layout(table)
         if not layout.exists:
             return []
         if not layout.holds_keys:
@@ -176,14 +176,14 @@ class SqlCatalog(Catalog):
         wanted = {self._dialect.column_name(name): length for name, length in lengths.items()}
         return wanted == {name: column.length for name, column in layout.columns.items()}
 
-    async def look_at(self, table: str) -> Layout:
+    async def refresh_layout(self, table: str) -> Layout:
         """Fetch the table's current layout from the server, and adapt the statements to it."""
         layout = await self._layout(await self._name(table))
         self._statements.use(table, layout)
         return layout
 
     def last_layout(self, table: str) -> Layout:
-        """Return the layout cached by the last ``look_at``."""
+        """Return the layout cached by the last ``refresh_layout``."""
         return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:

@@ -76,7 +76,7 @@ class Checks:
             raise UsageError(
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
-        layout = await self.catalog.look_at(self.intent.table)
+        layout = await self.catalog.refresh_layout(self.intent.table)
         is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.max_key_bytes)
         is_new = is_replaced or not layout.exists
         if unmet := self.dialect.unmet_wish(None if is_new else layout.design):

@@ -105,7 +105,7 @@ class SqlDriver(Driver):
 
     async def open(self) -> None:
         self._server = await self._identify()
-        await self._catalog.look_at(self._table)
+        await self._catalog.refresh_layout(self._table)
 
     async def _identify(self) -> str:
         with reading_the_leader():
@@ -223,7 +223,7 @@ class SqlDriver(Driver):
         names = self._scenario_table_names or [self._table]
         if len(names) > 1 and not await self.scenario_tables(self._catalog).are_stored_alike(names):
             return Layout(TableName("ycsbpy: several tables"))
-        return await self._catalog.look_at(names[0])
+        return await self._catalog.refresh_layout(names[0])
 
     async def _send_to_idle_sessions(self, sql: str) -> None:
         """Send a statement on each idle scenario connection, ignoring errors."""

@@ -68,11 +68,11 @@ class KeyTable:
 
     async def create(self) -> None:
         """Create the table unless it exists. Raises ``ClusterError``, and ``UsageError`` if it has other columns."""
-        layout = await self._catalog.look_at(self._name)
+        layout = await self._catalog.refresh_layout(self._name)
         if not layout.exists:
             definition = _DEFINITIONS[self._dialect.syntax]
             await self._catalog.create_once(f"{self._dialect.qualified(layout.name)} {definition}")
-            layout = await self._catalog.look_at(self._name)
+            layout = await self._catalog.refresh_layout(self._name)
         self._use(layout)
 
     def _use(self, layout: Layout) -> None:

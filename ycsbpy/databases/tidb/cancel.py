@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from asyncmy.errors import MySQLError
 
-from ycsbpy.databases.mysql.cancel import LOOKS_S, SESSION, MysqlLeftover
+from ycsbpy.databases.mysql.cancel import KILL_POLL_DELAYS_S, SESSION, MysqlLeftover
 from ycsbpy.databases.mysql.connection import query_texts
 
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ class TidbLeftover(MysqlLeftover):
 async def _kill(connection: SqlConnection, session: SessionName, table: str) -> bool:
     """Kill the session, and return whether it has disappeared from the process list ``table``."""
     await connection.command(f"KILL TIDB CONNECTION {session.number}")
-    for seconds in LOOKS_S:
+    for seconds in KILL_POLL_DELAYS_S:
         await asyncio.sleep(seconds)
         if not await _is_listed(connection, session, table):
             return await _have_all_nodes_responded(connection)

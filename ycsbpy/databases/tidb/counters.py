@@ -8,10 +8,10 @@ from dataclasses import replace
 from time import monotonic
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.sampler import Look, Sampler
+from ycsbpy.databases.common.sampler import ActivitySample, Sampler
 from ycsbpy.databases.common.watcher import Reading, Sample, chosen, translated
 from ycsbpy.databases.mysql.counters import show_values
-from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS, look_of
+from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS, parse_activity_sample
 from ycsbpy.databases.tidb import summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobs
 from ycsbpy.errors import ClusterError
@@ -123,28 +123,30 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
     ours: set[int] = set()
     next_query_s = pause_s = 0.0
 
-    async def look() -> Look:
+    async def poll() -> ActivitySample:
         nonlocal next_query_s, pause_s
         if monotonic() < next_query_s:
-            return Look(())
+            return ActivitySample(())
         try:
             holders = dict(map(tuple, await connection.rows(_LOCK_WAITS)))
         except ClusterError as error:
             if "PROCESS" not in str(error):
                 raise
             next_query_s = math.inf
-            return Look(())
+            return ActivitySample(())
         pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _MAX_SAMPLE_INTERVAL_S)
         next_query_s = monotonic() + pause_s
         if not holders:
-            return Look(())
+            return ActivitySample(())
         involved = {*holders, *holders.values()}
         locks = [(session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS) if trx in involved]
         query = SESSIONS.replace("processlist", "cluster_processlist").replace(SESSION_TAG_COLUMN, "")
         sessions = await connection.rows(query)
-        found = look_of([(number, command, b"", text) for number, command, _, text in sessions], locks, ours)
+        found = parse_activity_sample(
+            [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
+        )
         holder = Activity.STORE_WRITE if found.holder is Activity.LOG else found.holder
         waiting = [seen for seen in found.seen if seen.activity is Activity.ROW_LOCK]
-        return Look(waiting, holder, found.foreign_session)
+        return ActivitySample(waiting, holder, found.foreign_session)
 
-    return Sampler(look, _PAUSE_S, close=connection.close)
+    return Sampler(poll, _PAUSE_S, close=connection.close)

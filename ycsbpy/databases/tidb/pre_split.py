@@ -75,7 +75,7 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     the load works regardless."""
     if tables := lifecycle_for(job.workload).key_ranges():
         return await _split_scenario(job, driver, tables)
-    layout = await driver.catalog().look_at(job.workload.table)
+    layout = await driver.catalog().refresh_layout(job.workload.table)
     if not layout.key.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
     wanted = job.settings.pre_split or suggested_regions(job.workload, await _stores(driver))

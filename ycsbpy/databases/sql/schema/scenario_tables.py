@@ -150,12 +150,12 @@ class SqlTables(ScenarioTableManager):
         await KeyTable(self._dialect, self._catalog, table).create()
 
     async def has_key_table(self, table: str) -> bool:
-        return (await self._catalog.look_at(table)).holds_keys
+        return (await self._catalog.refresh_layout(table)).holds_keys
 
     async def drop_key_table(self, table: str) -> None:
         name = self._dialect.qualified(self._catalog.last_layout(table).name)
         await self._catalog.command_on_whole(f"DROP TABLE IF EXISTS {name}")
-        await self._catalog.look_at(table)
+        await self._catalog.refresh_layout(table)
 
     async def load_log(self, table: str) -> LoadLog:
         return await (await BatchLog.of(self._dialect, self._catalog, table)).read()

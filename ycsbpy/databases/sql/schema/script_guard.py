@@ -85,7 +85,7 @@ class ScriptGuard(Guard):
             if reason := (is_script and statement.objection) or self._way_out(statement, is_strict=is_strict):
                 raise _refusal(statement, f"{reason}; take that statement out", is_script=is_script)
         mentions = [mention for each in statements for mention in mentions_of(each)]
-        found = await self._ledger.look_up([each for each in mentions if self._needs_look(each, is_script=is_script)])
+        found = await self._ledger.look_up([each for each in mentions if self._needs_lookup(each, is_script=is_script)])
         if purpose is Purpose.BEFORE_DROP:
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
         for statement in statements:
@@ -121,7 +121,7 @@ class ScriptGuard(Guard):
         self._ledger.assign(await objects.still_there(rights.replaceable), Owner.KEPT)
         self._ledger.assign(self._owned_before, Owner.SCENARIO)
 
-    def _needs_look(self, mention: Mention, *, is_script: bool) -> bool:
+    def _needs_lookup(self, mention: Mention, *, is_script: bool) -> bool:
         """Return whether the referenced object must be looked up before the statement runs.
 
         A successful plain ``CREATE`` proves that its object is new, unless the name is ambiguous or a resumed
@@ -347,7 +347,7 @@ class ScriptGuard(Guard):
             self.rights.sent.discard(_checksum(statement))
             self._refused_creations += mentions_of(statement, CREATING)
         else:
-            looked_up = [each for each in mentions_of(statement) if self._needs_look(each, is_script=is_script)]
+            looked_up = [each for each in mentions_of(statement) if self._needs_lookup(each, is_script=is_script)]
             self._ledger.record(looked_up, is_certain=False)
             self._has_run_code = True
         self.may_be_at_work |= not is_certain
