@@ -31,7 +31,7 @@ cdef class SqlSender:
         if is_expected is not None:
             transaction = self.sessions.for_refusals(self, isolation, is_expected)
         else:
-            transaction = (self.sessions.for_blocks if is_block else self._transaction_class)(self, isolation)
+            transaction = (self.sessions.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
         transaction.is_pessimistic = pessimistic
         if self.transactions is None:
             self.transactions = [transaction]

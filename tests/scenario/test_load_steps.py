@@ -205,7 +205,9 @@ def test_a_dry_run_shows_each_step(tmp_path, command, recordcount):
 def test_each_block_is_due_with_its_first_record(sizes):
     steps = tuple(StepSize(f"step{place}", *size) for place, size in enumerate(sizes))
     blocks = [
-        len(range(step.records)[at : at + step.block]) for step in steps for at in range(0, step.records, step.block)
+        len(range(step.records)[at : at + step.batch_size])
+        for step in steps
+        for at in range(0, step.records, step.batch_size)
     ]
     plan = PhasePlan(Phase.LOAD, sum(blocks), target=1000.0, batch=9, steps=steps)
     times = due_times(plan)

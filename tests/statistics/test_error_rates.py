@@ -11,7 +11,7 @@ import pytest
 
 from ycsbpy.report.server_changes import server_changes
 from ycsbpy.report.variants import Point, Variant
-from ycsbpy.statistics.comparison import BLOCKS, RATE, Range, average
+from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, Range, average
 
 
 class Noise(NamedTuple):
@@ -37,7 +37,7 @@ NOISES = {
 
 def run(rng, spread, level=0.0):
     """The blocks of a run differ by 3 %."""
-    estimate = average([rng.gauss(1, 0.03) for _ in range(BLOCKS)])
+    estimate = average([rng.gauss(1, 0.03) for _ in range(SEGMENTS_PER_RUN)])
     return estimate._replace(value=estimate.value + rng.gauss(level, spread))
 
 

@@ -25,7 +25,7 @@ WORDS = {"Address", "State"}
 """Columns that do not contain numbers."""
 
 OVER_TIME, OVER_TIME_AT = "over time", 4
-BLOCKS = " ▁▂▃▄▅▆▇█"
+SPARKLINE_CHARS = " ▁▂▃▄▅▆▇█"
 SPARK_WIDTH = 40
 EVENTS_SHOWN = 6
 
@@ -108,6 +108,6 @@ def sparkline(points: Sequence[tuple[float, float]], highest: float, *, end_s: f
         while index < len(points) and points[index][0] <= until:
             value = points[index][1]
             index += 1
-        level = 0 if value <= 0 or highest <= 0 else max(1, round(value / highest * (len(BLOCKS) - 1)))
-        chars.append(BLOCKS[level])
+        level = 0 if value <= 0 or highest <= 0 else max(1, round(value / highest * (len(SPARKLINE_CHARS) - 1)))
+        chars.append(SPARKLINE_CHARS[level])
     return "".join(chars)

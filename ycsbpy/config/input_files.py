@@ -31,7 +31,7 @@ MAX_NESTING = 32
 """The maximum nesting depth of JSON arrays and objects."""
 
 _MAX_DIGITS = 40
-_BLOCK = 2**16
+_READ_CHUNK_SIZE = 2**16
 _ZSTD = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 _COMPRESSIONS = {
     b"\x1f\x8b": "gzip",
@@ -64,7 +64,7 @@ def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
     with _opened(path, shown) as file:
         if str(path) != "-" and Path(path).stat().st_size > limit:
             raise too_large
-        while block := file.read(_BLOCK):
+        while block := file.read(_READ_CHUNK_SIZE):
             size += len(block)
             if size > limit:
                 raise too_large
@@ -148,7 +148,7 @@ class _Source(io.RawIOBase):
     def __init__(self, stream: Any, magics: dict[bytes, str]) -> None:
         self._stream = stream
         self._first = b""
-        while any(magic.startswith(self._first) for magic in magics) and (more := self._read(_BLOCK)):
+        while any(magic.startswith(self._first) for magic in magics) and (more := self._read(_READ_CHUNK_SIZE)):
             self._first += more
         self.content = next((name for magic, name in magics.items() if self._first.startswith(magic)), "")
 
@@ -176,11 +176,13 @@ def _opened(path: str | PathLike[str], shown: str) -> Iterator[IO[str]]:
         with ExitStack() as stack:
             raw = sys.stdin.buffer if str(path) == "-" else stack.enter_context(Path(path).open("rb"))
             source = _Source(raw, _COMPRESSIONS)
-            data = io.BufferedReader(source, _BLOCK)
+            data = io.BufferedReader(source, _READ_CHUNK_SIZE)
             if source.content:
                 data = stack.enter_context(import_module(source.content).open(data))
             source = _Source(data, _ENCODINGS)
-            yield io.TextIOWrapper(io.BufferedReader(source, _BLOCK), source.content or "utf-8", "surrogateescape")
+            yield io.TextIOWrapper(
+                io.BufferedReader(source, _READ_CHUNK_SIZE), source.content or "utf-8", "surrogateescape"
+            )
     except UnicodeError:
         raise UsageError(f"{shown}: is not a text file") from None
     except (OSError, ValueError, ImportError) as error:  # also a NUL in the name, or a Python without lzma

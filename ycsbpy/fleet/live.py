@@ -12,7 +12,7 @@ from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.fleet.merge import without_counts
 from ycsbpy.measure.adding_up import add_fields
 from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
+from ycsbpy.measure.load_steps import RecentRecords, mean_batch_sizes
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.window_index import index_of
@@ -141,6 +141,6 @@ class Live:
             target=mean_target(plan.target_points, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
-            sizes = mean_blocks(self._interval_records.take(records_by_kind), interval.window)
+            sizes = mean_batch_sizes(self._interval_records.take(records_by_kind), interval.window)
             self._order.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

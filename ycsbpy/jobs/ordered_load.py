@@ -102,7 +102,7 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.servers_lost
-        if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.take_back_lost_blocks()):
+        if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.rewind_to_lost_batches()):
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             return _incomplete(running, text)
         try:

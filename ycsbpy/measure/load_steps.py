@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.objectives import Timed
 
-__all__ = ["RecentRecords", "StepSize", "mean_batch", "mean_blocks", "operations_for", "records_in"]
+__all__ = ["RecentRecords", "StepSize", "mean_batch", "mean_batch_sizes", "operations_for", "records_in"]
 
 
 class StepSize(NamedTuple):
@@ -17,18 +17,18 @@ class StepSize(NamedTuple):
 
     name: str
     records: int
-    block: int
+    batch_size: int
 
     @property
     def operations(self) -> int:
-        return -(-self.records // self.block)
+        return -(-self.records // self.batch_size)
 
 
 def records_in(steps: Sequence[StepSize], operations: int) -> int:
     """Return the number of records that the first ``operations`` operations of a load write."""
     records = 0
     for step in steps:
-        records += min(step.records, operations * step.block)
+        records += min(step.records, operations * step.batch_size)
         operations = max(0, operations - step.operations)
     return records
 
@@ -37,15 +37,15 @@ def operations_for(steps: Sequence[StepSize], records: int) -> int:
     """Return the number of operations needed to write the first ``records`` records of a load."""
     operations = 0
     for step in steps:
-        operations += min(step.operations, -(-records // step.block))
+        operations += min(step.operations, -(-records // step.batch_size))
         records = max(0, records - step.records)
     return operations
 
 
-def mean_blocks(records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
+def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
     """Return each step's mean number of records per successful batch. Both arguments must cover the same period."""
-    blocks = {name: part.service.total for name, part in series.items()}
-    return {name: records / (blocks.get(name) or 1) for name, records in records_by_kind.items()}
+    batches = {name: part.service.total for name, part in series.items()}
+    return {name: records / (batches.get(name) or 1) for name, records in records_by_kind.items()}
 
 
 class RecentRecords:
@@ -66,8 +66,8 @@ class RecentRecords:
 
 def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: int) -> float:
     """Return the mean planned size of the successful batches in ``series``, or ``batch`` if there are none."""
-    sizes = {step.name: step.block for step in steps}
-    blocks = {name: series[name].service.total for name in sizes if name in series}
-    if not any(blocks.values()):
+    sizes = {step.name: step.batch_size for step in steps}
+    batches = {name: series[name].service.total for name in sizes if name in series}
+    if not any(batches.values()):
         return batch
-    return sum(count * sizes[name] for name, count in blocks.items()) / sum(blocks.values())
+    return sum(count * sizes[name] for name, count in batches.items()) / sum(batches.values())

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.measure.adding_up import adds_up, if_both, summed, summed_by_key
-from ycsbpy.measure.load_steps import mean_blocks
+from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class Progress:
     @property
     def block_sizes(self) -> dict[str, float]:
         """The mean number of records per batch of each load step, in the latest window."""
-        return mean_blocks(self.records_in_window, self.window.series if self.window else {})
+        return mean_batch_sizes(self.records_in_window, self.window.series if self.window else {})
 
 
 class Observer(Protocol):

@@ -23,7 +23,7 @@ from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are re
 from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series, merge_errors
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
-from ycsbpy.measure.load_steps import mean_blocks
+from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.overview import Glance, over_time
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
@@ -268,7 +268,7 @@ class Summary:
     def block_sizes(self) -> dict[str, float]:
         """The mean number of records in a successful batch of each load step. Only a scenario's batched load has
         this."""
-        return mean_blocks(self.records_by_kind, self.series)
+        return mean_batch_sizes(self.records_by_kind, self.series)
 
     @property
     def throughput(self) -> float:

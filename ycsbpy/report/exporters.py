@@ -66,7 +66,7 @@ def _summary_entries(summary: Summary, show: Latency, ranks: Sequence[float]) ->
         yield from entries
 
 
-def _returns(series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> dict[str, list[ExportEntry]]:
+def _returns(series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> dict[str, list[ExportEntry]]:
     """Count the operations of each kind by outcome. Java counts only calls of the database, so read-modify-writes are
     omitted."""
     by_kind: dict[str, list[ExportEntry]] = {}
@@ -76,7 +76,7 @@ def _returns(series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> 
             name = kind if outcome is Outcome.OK else f"{kind}-{outcome.name}"
             if name in series:
                 by_kind.setdefault(kind, []).append(
-                    (kind, f"Return={status}", count_records(name, series, block_sizes))
+                    (kind, f"Return={status}", count_records(name, series, batch_sizes))
                 )
     return by_kind
 

@@ -18,7 +18,7 @@ from ycsbpy.measure.summary import throughputs
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import settings_as_today
-from ycsbpy.statistics.comparison import BLOCKS, RATE, UNSTEADY, Estimate, RunWindows, average, estimates
+from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, UNSTEADY, Estimate, RunWindows, average, estimates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -71,7 +71,7 @@ class NamedDocument:
     @property
     def has_seconds(self) -> bool:
         """Whether the report has histograms for each second. Reports of schema 1 do not."""
-        return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:BLOCKS])
+        return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:SEGMENTS_PER_RUN])
 
     @property
     def has_metrics(self) -> bool:
@@ -117,20 +117,20 @@ class NamedDocument:
         return (self.run.target or 0.0) >= target and not self.missed_target
 
     @cached_property
-    def blocks(self) -> Sequence[Window]:
+    def segments(self) -> Sequence[Window]:
         """The run's windows, merged into a few equal segments. Empty if the report has no per-second histograms."""
-        windows, blocks = self.run.windows, []
+        windows, segments = self.run.windows, []
         if not self.has_seconds:
             return ()
-        for _, group in groupby(range(len(windows)), lambda index: index * BLOCKS // len(windows)):
-            block = None
+        for _, group in groupby(range(len(windows)), lambda index: index * SEGMENTS_PER_RUN // len(windows)):
+            segment = None
             for index in group:
                 window = windows[index]
                 window = Window(window.start_ns, window.end_ns, window.series)  # skips the costly store metrics
-                block = window if block is None else block.until(window)
-            if block is not None and block.seconds >= _FULL_S:
-                blocks.append(block)
-        return blocks
+                segment = window if segment is None else segment.until(window)
+            if segment is not None and segment.seconds >= _FULL_S:
+                segments.append(segment)
+        return segments
 
     def rate(self) -> Estimate:
         """Estimate the run's throughput, including "not found" results, or the rate that a capacity search found."""
@@ -157,7 +157,7 @@ class NamedDocument:
                     metrics[name] = rate._replace(value=math.log(value), error=error)
         p95 = self.latencies(TOTAL, [95.0], level, service=service)[95.0]
         mean_ns = max(1, self.run.glance(service=service).mean_ns)
-        mean = average([block.glance(service=service).mean_ns for block in self.blocks] or [mean_ns])
+        mean = average([segment.glance(service=service).mean_ns for segment in self.segments] or [mean_ns])
         if math.isinf(p95.error):  # the run has too few operations
             mean = mean._replace(error=math.inf)
         return {**metrics, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
@@ -171,7 +171,7 @@ class NamedDocument:
         def percentile_ns(rank: float) -> int:
             return min(whole.value_at_percentile(rank), whole.max_ns)
 
-        parts = [(block.get(kind), block.seconds) for block in self.blocks]
+        parts = [(segment.get(kind), segment.seconds) for segment in self.segments]
         if not any(part for part, _ in parts):
             return estimates(RunWindows([whole], [self.run.throughput], percentile_ns), ranks, level)
         windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]

@@ -54,16 +54,16 @@ def rows(
     seconds: float,
     show: Latency,
     ranks: Sequence[float],
-    block_sizes: Mapping[str, float] | None = None,
+    batch_sizes: Mapping[str, float] | None = None,
 ) -> list[Row]:
     """Return a row of statistics for each series, sorted by name.
 
     ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and the
-    rate do not. With ``block_sizes``, successful batches are counted in records.
+    rate do not. With ``batch_sizes``, successful batches are counted in records.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
-        count = count_records(name, series, block_sizes or {})
+        count = count_records(name, series, batch_sizes or {})
         if entry.response is None or show is not Latency.INTENDED:
             shown[name] = replace(LatencyStats.of(entry.service, ranks), count=count)
         if entry.response is not None and show is not Latency.OP:
@@ -71,11 +71,11 @@ def rows(
     return [Row(name, seconds, stats) for name, stats in sorted(shown.items())]
 
 
-def count_records(name: str, series: Mapping[str, Series], block_sizes: Mapping[str, float]) -> int:
+def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> int:
     """Return a series' operation count, or its record count for the successful batches of a load."""
-    if name == TOTAL and block_sizes:
-        return sum(count_records(kind, series, block_sizes) for kind in block_sizes if kind in series)
-    return round(series[name].count * block_sizes.get(name, 1))
+    if name == TOTAL and batch_sizes:
+        return sum(count_records(kind, series, batch_sizes) for kind in batch_sizes if kind in series)
+    return round(series[name].count * batch_sizes.get(name, 1))
 
 
 def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:

@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import without_controls
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.load_steps import mean_blocks
+from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.report.styles import as_go_ycsb_names, rows, styled
 from ycsbpy.wording import go_duration
@@ -42,11 +42,11 @@ def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: O
     """
     if settings.style == "plain" or settings.as_go_ycsb:
         series, seconds = with_inner(interval.total, interval.total_inner), interval.end_ns / NS_PER_SECOND
-        block_sizes = mean_blocks(interval.records_by_kind, interval.total)
+        batch_sizes = mean_batch_sizes(interval.records_by_kind, interval.total)
     else:
         series, seconds = with_inner(interval.window, interval.window_inner), interval.seconds
-        block_sizes = dict(interval.block_sizes)
-    return _table(series, seconds, show, settings, block_sizes)
+        batch_sizes = dict(interval.block_sizes)
+    return _table(series, seconds, show, settings, batch_sizes)
 
 
 def headlines(summary: Summary) -> list[str]:
@@ -65,12 +65,12 @@ def _table(
     seconds: float,
     show: Latency,
     settings: OutputSettings,
-    block_sizes: Mapping[str, float],
+    batch_sizes: Mapping[str, float],
 ) -> list[str]:
     if settings.as_go_ycsb:
         series = as_go_ycsb_names(series)
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles
-    rows = rows(series, seconds, show, ranks, block_sizes)
+    rows = rows(series, seconds, show, ranks, batch_sizes)
     return styled(settings.style, rows, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)

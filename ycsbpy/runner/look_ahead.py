@@ -143,7 +143,7 @@ class LookAhead:
     def _draw_before_start(self, draw: Callable[[Phase, int], Any], count: int) -> None:
         until = time.monotonic() + _HEAD_START_S
         while not self._is_over and self.queue.count < count and not self.queue.is_full() and time.monotonic() < until:
-            self._draw_block(draw, count)
+            self._generate_chunk(draw, count)
 
     async def drawing_for(self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState) -> EngineResult:
         """Run the native engine, and keep its queue of operations filled until it finishes."""
@@ -168,14 +168,14 @@ class LookAhead:
                     await has_space.wait()
                     continue
                 first = self.queue.count
-                if waiting_since_ns := self._draw_block(self._draw, self._count):
+                if waiting_since_ns := self._generate_chunk(self._draw, self._count):
                     self._count_delay(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
             loop.remove_reader(self.queue.free_space_fd())
 
-    def _draw_block(self, draw: Callable[[Phase, int], Any], count: int) -> int:
+    def _generate_chunk(self, draw: Callable[[Phase, int], Any], count: int) -> int:
         """Generate and enqueue a chunk of operations, up to ``count`` in total. Return when a client began waiting for
         it, or 0."""
         plan, queue = self._plan, self.queue

@@ -33,11 +33,11 @@ _GROUPS = 1000
 _WIDEST = 2**63
 
 
-def due_times(plan: PhasePlan) -> native.Schedule | _BlockTimes | None:
+def due_times(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
     if len(plan.steps) > 1 and plan.batch > 1:
         of_records = _native_times(replace(plan, batch=1))
-        return None if of_records is None else _BlockTimes(of_records, plan)
+        return None if of_records is None else _VariableBatchSchedule(of_records, plan)
     return _native_times(plan)
 
 
@@ -56,7 +56,7 @@ def _native_times(plan: PhasePlan) -> native.Schedule | None:
     return native.Schedule(period=(period.numerator, period.denominator), seed=plan.arrival_seed)
 
 
-class _BlockTimes:
+class _VariableBatchSchedule:
     """A schedule for batches of varying size, with the native ``Schedule``'s interface. A batch is due when its first
     record is."""
 
@@ -83,7 +83,7 @@ class Schedule:
 
     __slots__ = ("start_ns", "times")
 
-    def __init__(self, times: native.Schedule | _BlockTimes | RecordedTimes, start_ns: int) -> None:
+    def __init__(self, times: native.Schedule | _VariableBatchSchedule | RecordedTimes, start_ns: int) -> None:
         self.times = times
         self.start_ns = start_ns
 

@@ -19,7 +19,7 @@ from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwr
 from ycsbpy.drivers.connection_log import connection_log, logging_to
 from ycsbpy.garbage import collect_as_usual
 from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.load_steps import RecentRecords, mean_blocks
+from ycsbpy.measure.load_steps import RecentRecords, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import NullObserver, Observer, Progress
@@ -264,7 +264,7 @@ class _PhaseRun:
 
     def _cut_interval(self) -> Interval:
         interval, records = self._collector.cut_interval(), self._records_by_kind()
-        sizes = mean_blocks(self._interval_records.take(records), interval.window)
+        sizes = mean_batch_sizes(self._interval_records.take(records), interval.window)
         target = mean_target(self._plan.target_points, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 

@@ -24,7 +24,7 @@ _CLIENTS_EACH = 2
 _RATE_EACH = 1000
 """The operations per second that one process easily sustains, even with several calls per operation."""
 _OPERATIONS_EACH = 10_000
-_RECORDS_IN_BLOCKS_EACH = 100_000
+_MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
 _MIN_DURATION_S = 3.0
 """In a phase shorter than this, starting more processes costs more time than it saves. The two minimums above have the
 same reason."""
@@ -60,7 +60,7 @@ def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
         if plan.count is not None:
             seconds = min(seconds, plan.count / highest_rate)
     elif plan.count is not None:
-        yield plan.count // (_OPERATIONS_EACH if plan.batch == 1 else _RECORDS_IN_BLOCKS_EACH)
+        yield plan.count // (_OPERATIONS_EACH if plan.batch == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS)
     if seconds < _MIN_DURATION_S:
         yield 1
 

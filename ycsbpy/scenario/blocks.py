@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.db import Db, Table
     from ycsbpy.scenario.definition import Function, Step
 
-__all__ = ["Blocks", "block_size"]
+__all__ = ["BatchLoader", "batch_size_for"]
 
 _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES = 256
@@ -41,7 +41,7 @@ _MAX_HALVINGS = 4
 """Each retry of a batch halves the size of its transactions, in case they take longer than the timeout."""
 
 
-def block_size(recordcount: int) -> int:
+def batch_size_for(recordcount: int) -> int:
     """Return the default number of records per batch.
 
     A load of few records gets small batches, because each record may be large, such as a whole warehouse, and all
@@ -59,15 +59,15 @@ class _MergingSession(Protocol):
     async def send_merged(self) -> None: ...
 
 
-def _with_merged_inserts(load_block: Function) -> Function:
+def _with_merged_inserts(load_batch: Function) -> Function:
     """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
         if not isinstance(session := db._calls, _MergingSession):
-            await load_block(db, draw)
+            await load_batch(db, draw)
             return
         session.merge_inserts()
-        await load_block(db, draw)
+        await load_batch(db, draw)
         await db._with_reply(session.send_merged())
 
     return with_merged_inserts
@@ -83,7 +83,7 @@ class _Attempts:
 
 
 @dataclass(slots=True)
-class Blocks:
+class BatchLoader:
     """Loads the records of one load step in batches. Each batch is an operation, numbered by its first record."""
 
     records: range
@@ -92,7 +92,7 @@ class Blocks:
     offset: int
     """The offset from this step's record numbers to the numbers in the batch log."""
     log: LoadLog | None
-    before_block: Callable[[], Awaitable[None]]
+    before_batch: Callable[[], Awaitable[None]]
     _unfinished: dict[int, _Attempts] = field(default_factory=dict)
     _since_conflict: int = 0
     max_transaction_records: int = field(init=False)
@@ -114,14 +114,14 @@ class Blocks:
             await function(db, source.draw(number))
 
         async def in_transactions(db: Db, draw: Draw) -> None:
-            await self.before_block()
+            await self.before_batch()
             attempts = self._unfinished.setdefault(draw.number, _Attempts(draw.number))
             retries, attempts.count = attempts.count, attempts.count + 1
-            block, log, max_records = self._block(draw.number), self.log, self.size
+            batch, log, max_records = self._batch_records(draw.number), self.log, self.size
             if retries and log is not None:
                 log = await db._with_reply(self._read_settled_log(db._calls, log, attempts.last_start))
                 max_records = max(1, self.size >> min(retries, _MAX_HALVINGS))
-            for missing in self._missing_parts(block, log):
+            for missing in self._missing_parts(batch, log):
                 rest = missing
                 while rest:
                     attempts.last_start = rest.start
@@ -130,12 +130,12 @@ class Blocks:
                     )
                     rest = rest[await db._combined(db._committed(attempt, (), mode), 1) :]
             del self._unfinished[draw.number]
-            if skipped := len(block) - sum(map(len, self._missing_parts(block, self.log))):
+            if skipped := len(batch) - sum(map(len, self._missing_parts(batch, self.log))):
                 db.count(SKIPPED_RECORDS, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
             is_transaction = bool(step.transaction) and not table.is_raw
-            for number in self._block(draw.number):
+            for number in self._batch_records(draw.number):
                 if is_transaction:
                     await db._combined(db._committed(load_record, (number,), table.mode(step.transaction)), 1)
                 else:
@@ -144,10 +144,10 @@ class Blocks:
 
         if table.has_sessions and table.access.merges_inserts:
             mode = {**table.mode(step.transaction or True), "is_block": True}
-            load_block: Function = in_transactions
+            load_batch: Function = in_transactions
         else:
-            load_block = _with_merged_inserts(one_by_one)
-        return Performer(replace(step, transaction=False), load_block, table, self.seed, Phase.LOAD)
+            load_batch = _with_merged_inserts(one_by_one)
+        return Performer(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
@@ -177,7 +177,7 @@ class Blocks:
         if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
-    def _block(self, first: int) -> range:
+    def _batch_records(self, first: int) -> range:
         return range(first, min(first + self.size, self.records.stop))
 
     async def _read_settled_log(self, session: Any, log: LoadLog, first: int) -> LoadLog:
@@ -199,11 +199,11 @@ class Blocks:
             raise UsageError("a statement has committed a part of a batch, so the batch cannot be retried")
         return log
 
-    def _missing_parts(self, block: range, log: LoadLog | None) -> list[range]:
+    def _missing_parts(self, batch: range, log: LoadLog | None) -> list[range]:
         """Return the record ranges of a batch that the batch log does not list as committed."""
         if log is None:
-            return [block]
-        return [_moved(run, -self.offset) for run in log.missing(_moved(block, self.offset))]
+            return [batch]
+        return [_moved(run, -self.offset) for run in log.missing(_moved(batch, self.offset))]
 
 
 def _moved(numbers: range, offset: int) -> range:

@@ -15,7 +15,7 @@ from ycsbpy.config.values import Kind, printable, shown
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits
 from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
-from ycsbpy.scenario.load_config import DEFAULT_BLOCKS, LoadConfig
+from ycsbpy.scenario.load_config import DEFAULT_BATCH_SIZE_ORIGIN, LoadConfig
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, find_builtin_by_checksum, identity_of
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, scenario_in
 from ycsbpy.scenario.signatures import check_signature
@@ -64,7 +64,7 @@ class ScenarioConfig(LoadConfig):
         return _with_chosen_transactions(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
-        return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BLOCKS)
+        return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BATCH_SIZE_ORIGIN)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
@@ -112,7 +112,7 @@ class ScenarioConfig(LoadConfig):
         warnings = [*config.warnings, *traits.validation_warnings(config, command)]
         if command != "load":
             warnings += self._unused_parameter_warnings()
-        return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_blocks(command)  # noqa: SLF001  of the same class
+        return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_batch_size(command)  # noqa: SLF001  of the same class
 
     def _unused_parameter_warnings(self) -> list[str]:
         """Return a warning for each parameter that the user set but that neither this run nor a check uses."""
@@ -124,7 +124,7 @@ class ScenarioConfig(LoadConfig):
             if self.was_set(name) and not self.is_example(name) and name not in of_checks
         ]
 
-    def _with_blocks(self, command: Command) -> Config:
+    def _with_batch_size(self, command: Command) -> Config:
         config = replace(self, is_of_load=command == "load")
         if command == "load":
             self.check_load()
@@ -135,7 +135,7 @@ class ScenarioConfig(LoadConfig):
                 return config.without("batch.size")
             return config.without("batch.size").with_warning(no_effect("batch.size", "it is for the scenario's load"))
         if command == "load" and not self.was_set("batch.size"):
-            return config.with_value("batch.size", str(self.default_batch_size()), DEFAULT_BLOCKS)
+            return config.with_value("batch.size", str(self.default_batch_size()), DEFAULT_BATCH_SIZE_ORIGIN)
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:

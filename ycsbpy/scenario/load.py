@@ -17,7 +17,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import StepSize, records_in
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_order import StripedOrder
-from ycsbpy.scenario.blocks import Blocks
+from ycsbpy.scenario.blocks import BatchLoader
 from ycsbpy.scenario.repeating import RepeatingTable
 from ycsbpy.scenario.step_order import StepOrder
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
@@ -48,7 +48,7 @@ class _Task:
     offset: int
     """The position of the step's first record in the numbering of the whole load."""
     records: range
-    block: int
+    batch_size: int
     operations: range
     """The step's operation numbers within the load phase."""
     loaded: int = 0
@@ -94,7 +94,7 @@ class ScenarioLoad(ScenarioWorkload):
         self._first_operations = [task.operations.start for task in self._tasks]
         self._by_kind = {task.kind: task for task in self._tasks}
         self.sizes = self._ycsbpy_steps = tuple(
-            StepSize(task.step.name, len(task.records), task.block) for task in self._tasks
+            StepSize(task.step.name, len(task.records), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else WHOLE
         self._in_flight: dict[tuple[int, int], int] = {}
@@ -115,9 +115,9 @@ class ScenarioLoad(ScenarioWorkload):
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
             if records := numbered.relative_range(self.records):
-                block = self.config.batch_size_of(numbered)
-                operations = range(first_operation, first_operation + len(records[::block]))
-                tasks.append(_Task(numbered.step, kind, numbered.numbers.start, records, block, operations))
+                batch_size = self.config.batch_size_of(numbered)
+                operations = range(first_operation, first_operation + len(records[::batch_size]))
+                tasks.append(_Task(numbered.step, kind, numbered.numbers.start, records, batch_size, operations))
                 first_operation = operations.stop
         return tasks
 
@@ -136,7 +136,7 @@ class ScenarioLoad(ScenarioWorkload):
             return super().draw(phase, number)
         task = self._tasks[bisect_right(self._first_operations, number) - 1]
         index = number - task.operations.start
-        first_record = task.records.start + (task.order.batch_at(index) if task.order else index) * task.block
+        first_record = task.records.start + (task.order.batch_at(index) if task.order else index) * task.batch_size
         self._in_flight[task.kind, first_record] = number
         self._next_operation = number + self._shard.count
         return Operation(first_record, task.kind, b"")
@@ -174,7 +174,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     def _count_new_records(self, task: _Task, first_record: int) -> int:
         """Count the records of a batch, excluding those that an earlier load committed."""
-        end = min(first_record + task.block, task.records.stop)
+        end = min(first_record + task.batch_size, task.records.stop)
         if self._log is None:
             return end - first_record
         return sum(map(len, self._log.missing(range(task.offset + first_record, task.offset + end))))
@@ -235,8 +235,10 @@ class ScenarioLoad(ScenarioWorkload):
             function = with_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._seed_of(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
-                blocks = Blocks(task.records, task.block, seed, task.offset, self._log, self._compact_log_if_due)
-                calls[task.kind] = blocks.performer(task.step, function, counted).execute
+                loader = BatchLoader(
+                    task.records, task.batch_size, seed, task.offset, self._log, self._compact_log_if_due
+                )
+                calls[task.kind] = loader.performer(task.step, function, counted).execute
             else:
                 self._record_performers[task.kind] = _RecordPerformer(task.step, function, counted, seed)
                 calls[task.kind] = self._record_performers[task.kind].load

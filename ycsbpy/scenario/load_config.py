@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.script import Script
 
-__all__ = ["DEFAULT_BLOCKS", "FOUND_IN_TABLES", "LoadConfig"]
+__all__ = ["DEFAULT_BATCH_SIZE_ORIGIN", "FOUND_IN_TABLES", "LoadConfig"]
 
-DEFAULT_BLOCKS = "the size of the load"
+DEFAULT_BATCH_SIZE_ORIGIN = "the size of the load"
 """The origin label of a ``batch.size`` that was chosen automatically."""
 FOUND_IN_TABLES = "the contents of the tables"
 """The origin label of settings that the scenario's ``find_size`` function read from existing tables."""
@@ -64,9 +64,9 @@ class LoadConfig(ConfigWithWorkload):
         """Whether the load has stages that must run in sequence: several steps, or an ``after_load`` hook."""
         return len(self.scenario.load_steps) > 1 or self.has_after_load
 
-    def has_chosen_blocks(self) -> bool:
+    def has_explicit_batch_size(self) -> bool:
         """Whether the user or the scenario's properties have set ``batch.size``."""
-        return self.origin("batch.size") != DEFAULT_BLOCKS and not set_by_resume(self, "batch.size")
+        return self.origin("batch.size") != DEFAULT_BATCH_SIZE_ORIGIN and not set_by_resume(self, "batch.size")
 
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``, which is the largest batch size among the load steps."""
@@ -83,15 +83,15 @@ class LoadConfig(ConfigWithWorkload):
         the others are scaled in proportion.
         """
         size = self.integer("batch.size")
-        if self.has_chosen_blocks():
+        if self.has_explicit_batch_size():
             return size
         largest = max(map(self._full_batch_size, self.numbered_steps()))
         return max(1, self._full_batch_size(numbered) * size // largest)
 
     def _full_batch_size(self, numbered: NumberedStep) -> int:
-        from ycsbpy.scenario.blocks import block_size
+        from ycsbpy.scenario.blocks import batch_size_for
 
-        return self._declared_batch_sizes().get(numbered.step.name) or block_size(len(numbered.numbers))
+        return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the scenario's declared batch sizes. A partial load ignores them, because all releases must split a

@@ -137,8 +137,8 @@ class DryRun:
     async def _simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
         function = with_parameters(step, self._scenario, self._config)
         seed = self._scenario._seed_of(step, self._seed)  # noqa: SLF001  hidden from users
-        is_block = self._loads_in_transactions and step in self._scenario.load_steps
-        table = replace(self._table, access=replace(self._table.access, is_block=is_block))
+        is_batch = self._loads_in_transactions and step in self._scenario.load_steps
+        table = replace(self._table, access=replace(self._table.access, is_batch=is_batch))
         performer = Performer(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _SECONDS
@@ -173,7 +173,7 @@ class _NotingAccess:
     supported_apis: Collection[str]
     check_command: CommandCheck | None
     locks: bool = False
-    is_block: bool = False
+    is_batch: bool = False
     """Whether this simulates the transaction of a load's batch. ``Db`` detects that by the ``end_record`` attribute."""
 
     def begin(self, *, pessimistic: bool) -> _NotingAccess:
@@ -181,7 +181,7 @@ class _NotingAccess:
         return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
 
     def __getattr__(self, name: str) -> Any:
-        if name == "end_record" and not self.is_block:
+        if name == "end_record" and not self.is_batch:
             raise AttributeError(name)
         if name not in _SERVER_ONLY_APIS:
             if "keys" not in self.supported_apis and name.startswith(("get", "put", "delete", "scan", "compare")):

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
 __all__ = [
-    "BLOCKS",
     "MIN_SEGMENTS",
     "NARROW",
     "RATE",
+    "SEGMENTS_PER_RUN",
     "THROUGHPUT_LEVEL",
     "UNSTEADY",
     "Change",
@@ -59,7 +59,7 @@ THROUGHPUT_LEVEL = 0.02
 
 At most 5 % of the reports on equal builds may show a change. The remainder is for latencies and unmodelled noise.
 """
-BLOCKS, MIN_SEGMENTS = 20, 5
+SEGMENTS_PER_RUN, MIN_SEGMENTS = 20, 5
 _MIN_OPERATIONS = 20
 _BURST = 10
 """The assumed burst size of slow operations, if a run is too short to measure it."""
@@ -179,12 +179,12 @@ def level_of(kinds: int, gated: int = 0) -> float:
 
 def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
     """Estimate a run's rate and percentiles, with errors that suit the significance ``level``."""
-    count = min(BLOCKS, len(run.windows))
-    parts = [slice(*ends) for ends in pairwise(len(run.windows) * block // count for block in range(count + 1))]
-    blocks = _Blocks([run.windows[part] for part in parts], run.percentile_ns)
+    count = min(SEGMENTS_PER_RUN, len(run.windows))
+    parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
+    segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
     metrics: dict[MetricKey, Estimate] = {RATE: average([fmean(run.rates[part]) for part in parts])}
-    metrics.update({rank: blocks.estimate(rank, level) for rank in ranks})
-    if blocks.total < _MIN_OPERATIONS:
+    metrics.update({rank: segments.estimate(rank, level) for rank in ranks})
+    if segments.total < _MIN_OPERATIONS:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
     return metrics
 
@@ -200,14 +200,14 @@ def average(values: Sequence[float]) -> Estimate:
     return Estimate(math.log(mean), wander / math.sqrt(len(values)), math.hypot(_STEADY, wander))
 
 
-class _Blocks:
+class _RunSegments:
     """A run's latencies, divided into consecutive time segments that are treated as independent samples."""
 
-    def __init__(self, blocks: Sequence[Sequence[Counts]], percentile_ns: Callable[[float], int]) -> None:
-        self._blocks = [block for block in blocks if any(window.total for window in block)]
-        self._totals = [sum(window.total for window in block) for block in self._blocks]
+    def __init__(self, segments: Sequence[Sequence[Counts]], percentile_ns: Callable[[float], int]) -> None:
+        self._segments = [segment for segment in segments if any(window.total for window in segment)]
+        self._totals = [sum(window.total for window in segment) for segment in self._segments]
         self._percentile_ns = percentile_ns
-        self._are_enough = len(self._blocks) >= MIN_SEGMENTS
+        self._are_enough = len(self._segments) >= MIN_SEGMENTS
         self.total = sum(self._totals)
 
     def estimate(self, rank: float, level: float) -> Estimate:
@@ -217,7 +217,7 @@ class _Blocks:
         distance to that value gives the error. Higher ranks are not used, because they rest on few or no operations.
         """
         z = _normal_value(level)
-        t = critical_value(level, len(self._blocks) - 1) if self._are_enough else z
+        t = critical_value(level, len(self._segments) - 1) if self._are_enough else z
         lowest = rank
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
             lowest = max(0.0, min(lowest, rank - 100 * t * self._error_of_share(lowest)))
@@ -248,7 +248,7 @@ class _Blocks:
 
     def _below(self, rank: float) -> list[int]:
         value_ns = self._percentile_ns(rank)
-        return [sum(window.at_or_below(value_ns) for window in block) for block in self._blocks]
+        return [sum(window.at_or_below(value_ns) for window in segment) for segment in self._segments]
 
     def _log_percentile(self, rank: float) -> float:
         return math.log(max(self._percentile_ns(rank), 1))

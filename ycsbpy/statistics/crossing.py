@@ -143,7 +143,7 @@ def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
     squares = mean = 0.0
     freedom = 0
     for step in steps:
-        late, operations = list(_blocks(step.late, seconds)), list(_blocks(step.operations, seconds))
+        late, operations = list(_block_sums(step.late, seconds)), list(_block_sums(step.operations, seconds))
         if len(late) < 2:
             continue
         share = sum(late) / max(sum(operations), 1)
@@ -157,7 +157,7 @@ def _grid(start: float, end: float, distance: float) -> list[float]:
     return [start + distance * position for position in range(math.ceil((end - start) / distance))]
 
 
-def _blocks(counts: Sequence[int], seconds: int) -> Iterator[int]:
+def _block_sums(counts: Sequence[int], seconds: int) -> Iterator[int]:
     """Sum per-second counts in blocks of ``seconds``. An incomplete last block is dropped."""
     return (sum(counts[end - seconds : end]) for end in range(seconds, len(counts) + 1, seconds))
 

@@ -48,7 +48,7 @@ class StepCheckpointer(Checkpointer):
         self._next = self.part.end
         await self._write_soon()
 
-    async def take_back_lost_blocks(self) -> int:
+    async def rewind_to_lost_batches(self) -> int:
         """Rewind the checkpoint to the first batch missing from the batch log, and return the number of lost records.
 
         Call this after all records were acknowledged.

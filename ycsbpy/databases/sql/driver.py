@@ -164,7 +164,7 @@ class SqlDriver(Driver):
         from ycsbpy.databases.sql.channels import Channels
         from ycsbpy.databases.sql.key_calls import KeyCalls
         from ycsbpy.databases.sql.key_table import KeyTable
-        from ycsbpy.databases.sql.merged_inserts import BlockTransaction
+        from ycsbpy.databases.sql.merged_inserts import LoadBatchTransaction
         from ycsbpy.databases.sql.refusals import ExpectingTransaction
         from ycsbpy.databases.sql.schema.script_session import ScriptSession
         from ycsbpy.databases.sql.sessions import SqlSessions
@@ -175,7 +175,13 @@ class SqlDriver(Driver):
             )
         key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
         return SqlSessions(
-            self.dialect, self._channels, BlockTransaction, ExpectingTransaction, ScriptSession, key_calls, self._types
+            self.dialect,
+            self._channels,
+            LoadBatchTransaction,
+            ExpectingTransaction,
+            ScriptSession,
+            key_calls,
+            self._types,
         )
 
     def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:

@@ -32,14 +32,14 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import SqlStatement
     from ycsbpy.databases.sql.sessions import SqlSession
 
-__all__ = ["BlockTransaction"]
+__all__ = ["LoadBatchTransaction"]
 
 _MAX_BUFFERED_BYTES = 4 << 20
 """The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
 _NUMBER_BYTES = 8
 
 
-class BlockTransaction(SqlTransaction):
+class LoadBatchTransaction(SqlTransaction):
     """A load transaction that merges single-row inserts. Call ``end_record`` after each record, and ``send_rest``
     before the commit."""
 

@@ -82,14 +82,19 @@ class SqlSessions(Sessions):
         self,
         dialect: Dialect,
         pool: Pool[SqlChannel],
-        for_blocks: type[SqlTransaction],
+        batch_transaction_class: type[SqlTransaction],
         for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         for_scripts: type[SqlSession],
         key_calls: Callable[[SqlSession], Access],
         parameter_types: dict[str, ParameterTypes],
     ) -> None:
         self.for_refusals, self.for_scripts = for_refusals, for_scripts
-        self.dialect, self.pool, self.for_blocks, self.key_calls = dialect, pool, for_blocks, key_calls
+        self.dialect, self.pool, self.batch_transaction_class, self.key_calls = (
+            dialect,
+            pool,
+            batch_transaction_class,
+            key_calls,
+        )
         self.seconds = self.connect_seconds = dialect.login.seconds
         self.statements = StatementTally()
         self.known: dict[str, SqlStatement] = {}

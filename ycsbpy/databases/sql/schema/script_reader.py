@@ -24,7 +24,7 @@ __all__ = ["CREATING", "REMOVING", "ScriptReader", "Statement"]
 
 CREATING = frozenset({Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES})
 REMOVING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES, Verb.DELETES, Verb.CHANGES})
-_BLOCKS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
+_CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
 _BEFORE_STATEMENT = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
 _REMOVING_WORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
 _ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
@@ -69,7 +69,7 @@ class ScriptReader:
             plain = actions_of(tokens_of(step.text, syntax, runs_comments=False), is_mysql=True)
             actions += [action for action in plain if action.verb in REMOVING | {Verb.ENTERS}]
         targets_metadata_table = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
-        is_block = words[0] in _BLOCKS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
+        is_block = words[0] in _CODE_BLOCK_KEYWORDS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
         builds_removal = False
         for action in actions:
             if action.family == "function" and words[0] == "create":
