@@ -93,7 +93,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint32_t clients_per_store
         uint32_t connections
         uint32_t batch_limit
-        bool repeats_writes
+        bool retries_inserts
         string key_prefix
         string key_end
         string column_family

@@ -70,7 +70,7 @@ cdef class Engine(PhaseEngine):
         uint32_t clients_per_store=1,
         uint32_t connections,
         uint32_t batch_limit,
-        cbool repeats_writes=False,
+        cbool retries_inserts=False,
         bytes key_prefix not None=b"",
         bytes key_end not None=b"",
         bytes column_family not None=b"",
@@ -89,7 +89,7 @@ cdef class Engine(PhaseEngine):
         plan.clients_per_store = clients_per_store
         plan.connections = connections
         plan.batch_limit = batch_limit
-        plan.repeats_writes = repeats_writes
+        plan.retries_inserts = retries_inserts
         plan.key_prefix = key_prefix
         plan.key_end = key_end
         plan.column_family = column_family

@@ -189,7 +189,7 @@ cdef class Request(_Future):
     cdef bint take_types(self) except -1:
         """Assign the known PostgreSQL types to the parameters. Return whether every parameter has a type."""
         if self.unfitted is not None:
-            return self.fit_again()
+            return self.rewrite_for_columns()
         cdef SqlStatement statement = self.statement
         cdef Parameter* parameter
         cdef size_t position
@@ -206,7 +206,7 @@ cdef class Request(_Future):
                 self.set_text(parameter, self.keep(text))
         return is_complete
 
-    cdef bint fit_again(self) except -1:
+    cdef bint rewrite_for_columns(self) except -1:
         """Rewrite the statement for its values using MySQL's column types. Return false if those are not known yet."""
         if self.origin.shapes.needs_column_types:
             return False

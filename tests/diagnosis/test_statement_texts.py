@@ -9,7 +9,7 @@ import reportkit
 from planted_causes import recorded
 
 from ycsbpy.diagnosis.calls import Call, subject_of
-from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.problems import Cause
@@ -30,7 +30,7 @@ def diagnosed(name, *, is_whole=True, **changed_waits):
     if changed_waits:
         counters = replace(counters, waits=replace(counters.waits, **changed_waits))
     recording = replace(summary.diagnosis, _counters=counters, gap="")
-    return replace(summary, diagnosis=diagnose_again(summary, recording, is_whole=is_whole))
+    return replace(summary, diagnosis=diagnose_recorded(summary, recording, is_whole=is_whole))
 
 
 @pytest.mark.parametrize("name", [ONE_BRANCH, "one_branch_with_workers-postgresql-untimed"])
@@ -61,7 +61,7 @@ def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
 
 def test_the_long_statements_of_a_load_are_no_cause():
     load = replace(recorded("computing_statement-postgresql-untimed"), phase="load")
-    assert "slow_statement" not in [finding.rule for finding in diagnose_again(load, load.diagnosis).findings]
+    assert "slow_statement" not in [finding.rule for finding in diagnose_recorded(load, load.diagnosis).findings]
 
 
 def test_a_few_samples_prove_nothing():

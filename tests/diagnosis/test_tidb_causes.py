@@ -7,7 +7,7 @@ import pytest
 from tidb_recordings import answers, recorded, statement_counters
 
 from ycsbpy.databases.tidb.summary import grown, rows_of
-from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.statement_words import words_of
 from ycsbpy.report.details import details
@@ -49,7 +49,7 @@ def phase(name):
 def changed(summary, growth):
     counters = counters_of(summary.diagnosis)
     counters = replace(counters, growth={**counters.growth, **growth})
-    return diagnose_again(summary, replace(summary.diagnosis, _counters=counters))
+    return diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters))
 
 
 @pytest.mark.parametrize(("name", "rule"), CAUSES.items())

@@ -11,7 +11,7 @@ from tidb_recordings import answers, recorded
 from ycsbpy.databases.common.watcher import ServerWatcher
 from ycsbpy.databases.tidb import ddl_jobs
 from ycsbpy.databases.tidb.counters import read_tidb
-from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.statement_words import name_of, words_of
@@ -53,7 +53,7 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
         await watcher.begin(reads=True)
         return await watcher.end(summary)
 
-    return replace(summary, diagnosis=diagnose_again(summary, asyncio.run(watch()).diagnosis))
+    return replace(summary, diagnosis=diagnose_recorded(summary, asyncio.run(watch()).diagnosis))
 
 
 def with_columns(count):
@@ -124,7 +124,7 @@ def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, unca
     counters = counters_of(summary.diagnosis)
     growth = {f"executions:{words}": executions, f"plan_misses:{words}": misses, f"uncacheable:{words}": uncacheable}
     counters = replace(counters, growth=counters.growth | growth, why_uncacheable={words: "<why>"})
-    summary = replace(summary, diagnosis=diagnose_again(summary, replace(summary.diagnosis, _counters=counters)))
+    summary = replace(summary, diagnosis=diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters)))
     (stored,) = from_json(json.loads(json.dumps(to_json(replace(recorded("full_scan"), phases=(summary,)))))).phases
     assert [(low.hit_rate, low.reason) for low in counters_of(stored.diagnosis).low_plan_cache] == expected
     assert ("Plan cache" in dict(details(stored))) == ("Plan cache" in why_section(stored)) == bool(expected)

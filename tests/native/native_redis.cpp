@@ -180,7 +180,7 @@ void redirections() {
         static_cast<void>(rig.session().receive(error, 1));
         const auto ended = std::exchange(rig.session().ended, {});
         CHECK(ended.size() == 1);
-        return ended[0].again_in;
+        return ended[0].retry_pool;
     };
     Rig rig(setup);
     rig.begin(OpKind::update);

@@ -55,7 +55,7 @@ def run_engine(
     settings = TikvSettings.from_config(make_config({"tikv.pd": pd, **(properties or {})}))
     defaults: dict[str, Any] = {"threads": 1, "clients": 4, "connections": 1, "batch_limit": 128}
     defaults |= {"domain": DOMAIN_LOAD, "count": 60, "schedule": None, "timeout_ns": 5_000_000_000}
-    defaults |= {"repeats_writes": False, "key_prefix": b"usertable:", "key_end": b"usertable;"}
+    defaults |= {"retries_inserts": False, "key_prefix": b"usertable:", "key_end": b"usertable;"}
     if resolver is not None:
         defaults["transactions"] = (True, True, 0)
     engine = Engine(source, **{**defaults, **arguments})

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from ycsbpy.databases.tidb import summary as statement_summary
 from ycsbpy.databases.tidb.nodes import growth_of, parse_node_metrics, with_requests
-from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.document import from_json
 
@@ -51,4 +51,4 @@ def recorded(name):
         growth |= nodes.counters
         stores = tuple(with_requests(store, nodes.requests) for store in stores)
     found = replace(summary.diagnosis, stores=stores, _counters=replace(counters, growth=growth))
-    return replace(document, phases=(replace(summary, diagnosis=diagnose_again(summary, found)),))
+    return replace(document, phases=(replace(summary, diagnosis=diagnose_recorded(summary, found)),))

@@ -160,7 +160,7 @@ class Engine(PhaseEngine):
     - ``clients``, ``connections``: number of clients, and of connections to each store. Both are divided among the
       threads; each thread has at least one connection.
     - ``batch_limit``: maximum number of commands in one message.
-    - ``repeats_writes``: whether an insert without a response may be sent again.
+    - ``retries_inserts``: whether an insert without a response may be sent again.
     - ``key_prefix``, ``key_end``: the table's key range. From ``api_version`` 2 on, with the prefix of the keyspace.
     - ``column_family``: empty for the default column family.
     - ``api_version``: a ``kvrpcpb.APIVersion``.
@@ -183,7 +183,7 @@ class Engine(PhaseEngine):
         clients_per_store: int = 1,
         connections: int,
         batch_limit: int,
-        repeats_writes: bool = False,
+        retries_inserts: bool = False,
         key_prefix: bytes = b"",
         key_end: bytes = b"",
         column_family: bytes = b"",

@@ -16,7 +16,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.diagnosis.conclusion import diagnose_again
+from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.bench import run_job_async
@@ -446,7 +446,7 @@ class RateSearch:
         if known is None or not known.breakdowns:
             return known
         judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
-        return diagnose_again(judged, known)
+        return diagnose_recorded(judged, known)
 
     def _lowest_missed(self, rate: float) -> Summary | None:
         """Return the slowest step at or above ``rate`` that missed an SLO. That step reveals the bottleneck."""
@@ -527,7 +527,7 @@ class RateSearch:
                 # the measured seconds.
                 lag_s = counters.lag_s + step.settling.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
-            summary = replace(summary, diagnosis=diagnose_again(summary, known))
+            summary = replace(summary, diagnosis=diagnose_recorded(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
         seen = [problem for problem in whole.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]

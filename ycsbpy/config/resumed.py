@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["CHANGES_KEY", "NOT_REPEATABLE", "REPEATS", "RESUME", "Resumed", "set_by_resume"]
+__all__ = ["CHANGES_KEY", "NOT_IDEMPOTENT_ERROR", "RESUME", "RESUME_REWRITE_ORIGIN", "Resumed", "set_by_resume"]
 
 
 class Resumed(str):
@@ -17,9 +17,9 @@ class Resumed(str):
 
 
 RESUME = Resumed("--resume")
-REPEATS = Resumed("--resume, which repeats records")
+RESUME_REWRITE_ORIGIN = Resumed("--resume, which repeats records")
 """The origin label of ``insertcount`` when a resumed scenario load rewrites records that may already exist."""
-NOT_REPEATABLE, CHANGES_KEY = "not_repeatable", "changes_what_it_read"
+NOT_IDEMPOTENT_ERROR, CHANGES_KEY = "not_repeatable", "changes_what_it_read"
 """The error names with which a resumed load rejects a non-idempotent statement and a read-modify-write of a key."""
 
 

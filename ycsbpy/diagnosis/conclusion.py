@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnose", "diagnose_again", "diagnose_merged"]
+__all__ = ["diagnose", "diagnose_merged", "diagnose_recorded"]
 
 _MIN_OPERATIONS = 30
 _MIN_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
@@ -66,7 +66,7 @@ def diagnose(
     return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap, _subject=_subject(run, causes))
 
 
-def diagnose_again(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
+def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
     """Diagnose a phase on any database, using the server metrics that a watcher or an earlier diagnosis recorded."""
     counters = counters_of(recorded)
     if counters is None:
@@ -126,7 +126,7 @@ def diagnose_merged(
         # A shard that began later may have been warming up until then.
         apart_s = (max(shard.started_wall_ns for shard in shards) - first.started_wall_ns) / 1e9
         recorded = replace(first.diagnosis, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
-        return diagnose_again(merged, recorded, is_whole=is_whole)
+        return diagnose_recorded(merged, recorded, is_whole=is_whole)
     keys, stores = first.diagnosis.keys, first.diagnosis.stores
     late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
     if keys is not None:

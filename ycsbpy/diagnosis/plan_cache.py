@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["low_hit_rates"]
 
 _MIN_MISSES, _MIN_MISS_RATIO = 30, 0.1
-_PLANNED_AGAIN = 2
+_EXPECTED_MISSES_PER_PLAN = 2
 """The expected plan cache misses per plan and connection: the first use, and one after a load updates the
 statistics."""
 
@@ -39,7 +39,7 @@ def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...
             sum(counters.of(f"{counter}:{words}") for words in subjects)
             for counter in ("executions", "plan_misses", "uncacheable", "plans")
         )
-        needless = max(uncacheable, misses - _PLANNED_AGAIN * plans * summary.clients)
+        needless = max(uncacheable, misses - _EXPECTED_MISSES_PER_PLAN * plans * summary.clients)
         if counters.ddl_jobs:  # each step of a schema change invalidates the plans
             needless = uncacheable
         if needless >= max(_MIN_MISSES, _MIN_MISS_RATIO * executions):

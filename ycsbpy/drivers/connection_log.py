@@ -43,7 +43,7 @@ class ConnectionLog:
     def clear(self) -> None:
         """Reset the counts for a new phase."""
         self._lost: Counter[str] = Counter()
-        self._made_again: Counter[str] = Counter()
+        self._reopened: Counter[str] = Counter()
         self._left_out: dict[str, str] = {}
         self._renewed: Counter[str] = Counter()
         self._signs: dict[str, str] = {}
@@ -60,8 +60,8 @@ class ConnectionLog:
         self.disturbed()
 
     def made(self, server: str) -> None:
-        if self._made_again[server] < self._lost[server]:
-            self._made_again[server] += 1
+        if self._reopened[server] < self._lost[server]:
+            self._reopened[server] += 1
 
     def renewed(self, server: str, message: str) -> None:
         """Record that all connections to a server are being reopened after an error such as "read only"."""
@@ -86,7 +86,7 @@ class ConnectionLog:
 
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
-            places, again = ", ".join(sorted(self._lost)), self._made_again.total()
+            places, again = ", ".join(sorted(self._lost)), self._reopened.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
             yield make_problem(Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened")
         for server, rounds in self._renewed.items():

@@ -116,7 +116,7 @@ class EngineAdapter(ABC):
     ) -> NativeEngine:
         """Create an engine for one phase. The driver must be open. If ``threads`` is 0, the adapter chooses the number.
 
-        ``plan`` has the arguments of ``PhaseEngine``, plus ``strict`` and ``repeats_writes`` of ``Engine``.
+        ``plan`` has the arguments of ``PhaseEngine``, plus ``strict`` and ``retries_inserts`` of ``Engine``.
         """
 
     def for_statements(self, work: SingleStatements) -> EngineAdapter:

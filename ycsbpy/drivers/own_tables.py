@@ -142,7 +142,7 @@ class Guard:
 
     may_be_at_work = True
     """Whether the server may still be executing an abandoned statement after the hook has failed."""
-    is_repeatable = False
+    is_retryable = False
     """Whether the hook has sent only reads and DDL so far, so that a retry writes nothing twice."""
 
     def __init__(self, rights: Rights) -> None:
@@ -176,7 +176,7 @@ class LoadLog:
     begin_entry: Callable[[int], tuple[str, Sequence[object]]]
     finish_entry: Callable[[range], tuple[str, Sequence[object]]]
     """Builds a batch's last statement and its parameters. ``begin_entry`` builds the first."""
-    read_again: Callable[[], Awaitable[LoadLog]]
+    reload: Callable[[], Awaitable[LoadLog]]
     compact: Callable[[], Awaitable[None]]
     """Merges adjacent entries in the database, which keeps the log small."""
 
@@ -311,7 +311,7 @@ class ScenarioTableManager(ABC):
         return False
 
     @abstractmethod
-    async def repeatable_calls(self) -> Callable[[Any], bool]:
+    async def idempotency_predicate(self) -> Callable[[Any], bool]:
         """Return a predicate that tests whether a statement or command is idempotent."""
 
     async def load_log(self, table: str) -> LoadLog | None:

@@ -93,7 +93,7 @@ async def _after_begin(watcher: Watcher, job: Job, order: PhaseOrder) -> Summary
 
 
 def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[Probe, ...]) -> Summary:
-    from ycsbpy.diagnosis.conclusion import diagnose_again
+    from ycsbpy.diagnosis.conclusion import diagnose_recorded
 
     counters = counters_of(recorded)
     if counters is not None:
@@ -103,5 +103,5 @@ def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tup
             size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
             counters = replace(counters, record_bytes=size)
         recorded = replace(recorded, _counters=replace(counters, probes=probes))
-    diagnosis = diagnose_again(summary, recorded, is_whole=job.settings.shard.is_whole)
+    diagnosis = diagnose_recorded(summary, recorded, is_whole=job.settings.shard.is_whole)
     return with_diagnosis(replace(summary, diagnosis=None), diagnosis)

@@ -226,7 +226,7 @@ def _make_engine(
         shard=(plan.shard.index, plan.shard.count),
         schedule=due_times(plan),
         catch_up=CATCH_UP[plan.catch_up],
-        repeats_writes=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
+        retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff],
         transient=TRANSIENT,
         transient_from_start=TRANSIENT_FROM_START,

@@ -54,7 +54,7 @@ class InsertRetries:
         self._clock = clock
         self._deadline_ns = deadline_ns
         self._lock = threading.Lock()
-        self._again = 0
+        self._retry_count = 0
         self._failed: Counter[str] = Counter()
         self.stopped = threading.Event()
         """Set when the phase stops. It ends all pauses and prevents further retries."""
@@ -64,7 +64,7 @@ class InsertRetries:
         sent the requests."""
         if not self._limit and not self._failed:
             return in_engine
-        return (in_engine or Attempts(operations + self._again)) + Attempts(0, dict(self._failed))
+        return (in_engine or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))
 
     def coroutines(self, methods: Methods, custom_kinds: Collection[int] = ()) -> Methods:
         """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements
@@ -130,7 +130,7 @@ class InsertRetries:
 
     def _count(self) -> None:
         with self._lock:
-            self._again += 1
+            self._retry_count += 1
 
     def _pause_s(self, retries: int) -> float:
         pause_s = self._pauses_s[min(retries, len(self._pauses_s) - 1)]

@@ -133,7 +133,7 @@ async def drop_with_steps(
             notify(f"before the drop: {name} …")
             await call_step(db, step, scenario, config)
 
-        async def repeat_blocked() -> bool:
+        async def retry_blocked() -> bool:
             """Retry the statements that a dependency blocked, and return whether any succeeded."""
             blocked, db.blocked = db.blocked, []
             again = replace(step, function=partial(_send_blocked, blocked), arguments=())
@@ -142,7 +142,7 @@ async def drop_with_steps(
             del db.skipped[skipped_before:]  # the drop itself has removed those
             return len(db.blocked) < len(blocked)
 
-        await _drop_in_turns(drop_tables, repeat_blocked)
+        await _drop_in_turns(drop_tables, retry_blocked)
         for reason in db.skipped:
             notify(f"skipped in before_drop: {reason}")
         if db.blocked:
@@ -153,7 +153,7 @@ async def drop_with_steps(
 
 
 async def _drop_in_turns(
-    drop_tables: Callable[[], Awaitable[None]], repeat_blocked: Callable[[], Awaitable[bool]]
+    drop_tables: Callable[[], Awaitable[None]], retry_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
     """Alternate between dropping the tables and retrying blocked statements, as long as that makes progress.
 
@@ -164,7 +164,7 @@ async def _drop_in_turns(
             await drop_tables()
             break
         except ClusterError:
-            if not await repeat_blocked():
+            if not await retry_blocked():
                 raise
-    while await repeat_blocked():
+    while await retry_blocked():
         pass

@@ -192,7 +192,7 @@ class BatchLoader:
         finally:
             await transaction.rollback()
         try:
-            log = await log.read_again()
+            log = await log.reload()
         except ClusterError as error:
             raise StatementError(Outcome.FAILED, "connection_lost", str(error)) from error
         if log.is_torn:

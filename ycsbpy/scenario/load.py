@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE, REPEATS
+from ycsbpy.config.resumed import CHANGES_KEY, NOT_IDEMPOTENT_ERROR, RESUME_REWRITE_ORIGIN
 from ycsbpy.config.shard import WHOLE, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError
@@ -18,7 +18,7 @@ from ycsbpy.measure.load_steps import StepSize, records_in
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_order import StripedOrder
 from ycsbpy.scenario.blocks import BatchLoader
-from ycsbpy.scenario.repeating import RepeatingTable
+from ycsbpy.scenario.repeating import IdempotentTable
 from ycsbpy.scenario.step_order import StepOrder
 from ycsbpy.scenario.steps import Performer, table_of, with_parameters
 from ycsbpy.scenario.workload import ScenarioWorkload
@@ -62,17 +62,17 @@ class _RecordPerformer(Performer):
 
     def __init__(self, step: Step, function: Function, table: Table, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
-        self._idempotent = Performer(step, function, RepeatingTable.of(table, lambda _: False), seed, Phase.LOAD)
+        self._idempotent = Performer(step, function, IdempotentTable.of(table, lambda _: False), seed, Phase.LOAD)
         self.in_doubt: dict[int, Result] = {}
         """The result of each record's first attempt with an unknown outcome."""
         self.unrepeatable: set[int] = set()
 
     def load(self, operation: Operation) -> Awaitable[Result]:
-        return self._repeat(operation) if operation.number in self.in_doubt else self.execute(operation)
+        return self._retry(operation) if operation.number in self.in_doubt else self.execute(operation)
 
-    async def _repeat(self, operation: Operation) -> Result:
+    async def _retry(self, operation: Operation) -> Result:
         result: Result = await self._idempotent.execute(operation)
-        if result.error in (NOT_REPEATABLE, CHANGES_KEY):
+        if result.error in (NOT_IDEMPOTENT_ERROR, CHANGES_KEY):
             self.unrepeatable.add(operation.number)
             return self.in_doubt[operation.number]
         return result
@@ -83,7 +83,7 @@ class ScenarioLoad(ScenarioWorkload):
     step."""
 
     _log: LoadLog | None = None
-    _can_repeat: Callable[[object], bool] | None = None
+    _is_idempotent: Callable[[object], bool] | None = None
     _can_roll_back = True
     """False if a failed transaction may leave rows behind, as it does in MyISAM."""
     _started_batches = 0
@@ -210,8 +210,10 @@ class ScenarioLoad(ScenarioWorkload):
         scenario_tables = capabilities_of(driver).scenario_tables
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._prepare_batches(scenario_tables(driver))
-        if self.config.origin("insertcount") == REPEATS:
-            self._can_repeat = await scenario_tables(driver).repeatable_calls() if scenario_tables else lambda _: False
+        if self.config.origin("insertcount") == RESUME_REWRITE_ORIGIN:
+            self._is_idempotent = (
+                await scenario_tables(driver).idempotency_predicate() if scenario_tables else lambda _: False
+            )
         return await super()._ycsbpy_connect(driver, phase, clients)
 
     async def _prepare_batches(self, scenario_tables: ScenarioTableManager) -> None:
@@ -227,8 +229,8 @@ class ScenarioLoad(ScenarioWorkload):
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = table_of(self.scenario, self.config, driver)
-        if self._can_repeat is not None:
-            table = RepeatingTable.of(table, self._can_repeat)
+        if self._is_idempotent is not None:
+            table = IdempotentTable.of(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
             counted = replace(table, access=table.access.counted_as(task.kind))

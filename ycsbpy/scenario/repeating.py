@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE
+from ycsbpy.config.resumed import CHANGES_KEY, NOT_IDEMPOTENT_ERROR
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.ops import Outcome
 from ycsbpy.scenario.db import Db, Table
@@ -20,29 +20,29 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["RepeatingDb", "RepeatingTable"]
+__all__ = ["IdempotentDb", "IdempotentTable"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RepeatingTable(Table):
+class IdempotentTable(Table):
     """The table handle for a resumed or retried load, which permits only idempotent calls."""
 
-    can_repeat: Callable[[object], bool]
+    is_idempotent: Callable[[object], bool]
     """A predicate for whether a statement or command is safe to send twice."""
 
     @classmethod
-    def of(cls, table: Table, can_repeat: Callable[[object], bool]) -> RepeatingTable:
-        return cls(**{each.name: getattr(table, each.name) for each in fields(Table)}, can_repeat=can_repeat)
+    def of(cls, table: Table, is_idempotent: Callable[[object], bool]) -> IdempotentTable:
+        return cls(**{each.name: getattr(table, each.name) for each in fields(Table)}, is_idempotent=is_idempotent)
 
 
-class RepeatingDb(Db):
+class IdempotentDb(Db):
     """A ``Db`` that rejects calls which are unsafe to send twice.
 
-    These are statements and commands that fail the table's ``can_repeat``, and writes that change a value read earlier
+    These are statements and commands that fail the table's ``is_idempotent``, and writes that change a value read earlier
     for the same record, such as a counter.
     """
 
-    _table: RepeatingTable
+    _table: IdempotentTable
 
     def __init__(self, table: object, calls: object) -> None:
         """Initialize the Python attributes. The Cython base class has already stored the arguments."""
@@ -51,7 +51,7 @@ class RepeatingDb(Db):
     @property
     def _values_read(self) -> dict[bytes, bytes]:
         """The key-value pairs read while loading the current record, both inside and outside transactions."""
-        return self._outer._reads if isinstance(self._outer, RepeatingDb) else self._reads  # noqa: SLF001  this class
+        return self._outer._reads if isinstance(self._outer, IdempotentDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
         value = await super().get(key, lock=lock)
@@ -87,18 +87,18 @@ class RepeatingDb(Db):
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
         if hasattr(self._calls, "sql"):
-            self._check_repeatable(text, "statement")
+            self._check_idempotent(text, "statement")
         return super().sql(text, *values)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         if not hasattr(self._calls, "command"):
             return super().command(*words)
-        self._check_repeatable(words, "command")
+        self._check_idempotent(words, "command")
         return self._with_reply(self._calls.command(words))  # MongoDB's session records the caller's line
 
-    def _check_repeatable(self, call: object, noun: str) -> None:
-        if not self._table.can_repeat(call):
-            self._refuse(NOT_REPEATABLE, f"this {noun} may not be safe to send twice")
+    def _check_idempotent(self, call: object, noun: str) -> None:
+        if not self._table.is_idempotent(call):
+            self._refuse(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
 
     def _check_unchanged(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:

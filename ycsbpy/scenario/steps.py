@@ -21,7 +21,7 @@ from ycsbpy.scenario.client_count import ALL_CLIENTS
 from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_script_error
 from ycsbpy.scenario.definition import checked_tables
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
-from ycsbpy.scenario.repeating import RepeatingDb, RepeatingTable
+from ycsbpy.scenario.repeating import IdempotentDb, IdempotentTable
 from ycsbpy.scenario.script import file_of, located, source_location_of
 from ycsbpy.scenario.settings import CallSettings
 from ycsbpy.scenario.unawaited import unawaited_line
@@ -134,7 +134,7 @@ class Performer(StepCall):
             table = replace(table, expected=step.expected | {ROLLBACK})
         self._is_transaction = bool(step.transaction) and not table.is_raw
         mode = table.mode(step.transaction) if self._is_transaction else None
-        db_type = RepeatingDb if isinstance(table, RepeatingTable) else Db
+        db_type = IdempotentDb if isinstance(table, IdempotentTable) else Db
         function = failing_if_cancelled_inside(function)
         super().__init__(function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CLIENT, done=_DONE)
         if table.has_sessions:

@@ -13,7 +13,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.resumed import CHANGES_KEY, NOT_REPEATABLE
+from ycsbpy.config.resumed import CHANGES_KEY, NOT_IDEMPOTENT_ERROR
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
@@ -46,7 +46,7 @@ class Rest(NamedTuple):
     """The record at which a load resumes, and whether it may rewrite existing records."""
 
     start: int
-    repeats: bool = False
+    may_rewrite: bool = False
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
@@ -78,8 +78,10 @@ async def rest_of_scenario(table: Table, config: ScenarioConfig, this_part: Part
     if start == this_part.end:
         return Rest(start)
     if isinstance(table.catalog, ScenarioTables) and await table.catalog.table_manager.is_spread():
-        return Rest(this_part.first, repeats=True)  # one server can lose writes while the metadata's server does not
-    return Rest(start, repeats=not _has_ended_exactly(table, parts, this_part, start))
+        return Rest(
+            this_part.first, may_rewrite=True
+        )  # one server can lose writes while the metadata's server does not
+    return Rest(start, may_rewrite=not _has_ended_exactly(table, parts, this_part, start))
 
 
 async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
@@ -160,4 +162,4 @@ class RefusedCalls(NullObserver):
 
 
 def _find_refusal(errors: Iterable[ErrorCount]) -> ErrorCount | None:
-    return next((one for one in errors if one.error in (NOT_REPEATABLE, CHANGES_KEY)), None)
+    return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, CHANGES_KEY)), None)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import REPEATS, RESUME
+from ycsbpy.config.resumed import RESUME, RESUME_REWRITE_ORIGIN
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
@@ -33,7 +33,7 @@ __all__ = ["rest_of_load"]
 
 _ADVICE_TO_LOAD_ANEW = "without --resume, a load writes over its records"
 _ADVICE_TO_KEEP = "leave it out to continue that load"
-_BEGINS_AGAIN = "--resume: the records that the load had written may be gone, so it begins again"
+_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"
 
 
 async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
@@ -65,7 +65,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
         return _config_for_rest(table, config, this_part, start, rest)
     if start > this_part.first:
         if await _are_all_gone(driver, table, config, this_part._replace(next=start)):
-            return config.with_warning(_BEGINS_AGAIN)
+            return config.with_warning(_RESTART_WARNING)
         start = await _start_for_holes(driver, table, config, start)
     return None if start == this_part.end else _with_records(config, start, this_part.end)
 
@@ -75,11 +75,11 @@ def _config_for_rest(table: Table, config: Config, this_part: Part, start: int, 
         return None
     first = rest.start if rest.start == start else _turn_of(this_part, rest.start)
     continued = _with_records(config, first, this_part.end)
-    if rest.repeats and not config.boolean("force"):
+    if rest.may_rewrite and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _refusal(config, f"was loaded with the seed {table.manifest.seed}; {_ADVICE_TO_KEEP}")
-        continued = continued.with_value("insertcount", str(this_part.end - first), REPEATS)
-    return continued.with_warning(_BEGINS_AGAIN) if this_part.first == first < start else continued
+        continued = continued.with_value("insertcount", str(this_part.end - first), RESUME_REWRITE_ORIGIN)
+    return continued.with_warning(_RESTART_WARNING) if this_part.first == first < start else continued
 
 
 def _with_manifest(config: Config, manifest: Manifest) -> Config:

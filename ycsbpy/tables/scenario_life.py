@@ -200,7 +200,7 @@ class ScenarioLifecycle(DataLifecycle):
             await call_after_load(self._config, driver, notify)
 
     def can_retry_finish(self) -> bool:
-        return self._after_load_guard is None or self._after_load_guard.is_repeatable
+        return self._after_load_guard is None or self._after_load_guard.is_retryable
 
     async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
         if (catalog := _scenario_catalog(table)) is not None and self.tables:

@@ -191,7 +191,7 @@ class Session final : public servers::Session {
             call.fail_unsettled("unavailable", "the server takes no calls");
             return finish(index);
         }
-        again(call, 0);
+        retry_in_pool(call, 0);
         _unused.push_back(index);
     }
 

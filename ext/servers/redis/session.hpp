@@ -179,7 +179,7 @@ class Session : public servers::Session {
                 ++call.redirects;
                 call.step =
                     static_cast<std::uint32_t>(redirected(sent)) | (reply.text.starts_with("ASK") ? kAsking : 0);
-                return again(call, pool);
+                return retry_in_pool(call, pool);
             }
         }
         const std::size_t code = reply.text.starts_with("ERR ") ? kCodeOfErr : reply.text.find(' ');

@@ -28,7 +28,7 @@ class Session {
   public:
     struct Ended {
         Call* call;
-        std::uint32_t again_in;
+        std::uint32_t retry_pool;
     };
 
     virtual ~Session() = default;
@@ -64,7 +64,7 @@ class Session {
     void end(Call& call) { ended.push_back({&call, kNoPool}); }
 
     /// Retry a call that the server has not applied, on a connection of `pool`.
-    void again(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
+    void retry_in_pool(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
 };
 
 /// Creates the sessions of one thread, and holds their shared state.

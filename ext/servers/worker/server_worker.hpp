@@ -180,7 +180,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 add(*arrival);
             } else {
                 _codec->on_update(std::get<Words>(letter));
-                route_again();
+                reroute_waiting_calls();
             }
         }
     }
@@ -252,14 +252,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const std::int64_t now = _received_ns != 0 ? _received_ns : loop::now_ns();
         bool must_close = false;
         std::optional<std::string> sign;
-        for (const auto [call, again_in] : ended) {
+        for (const auto [call, retry_pool] : ended) {
             --connection.calls;
             must_close = must_close || call->after() == After::close;
             if (call->after() == After::renew) {
                 sign = call->detail();
             }
-            if (again_in != kNoPool) {
-                wait_in(again_in, call->client);
+            if (retry_pool != kNoPool) {
+                wait_in(retry_pool, call->client);
             } else {
                 call_ended(call->client, now);
             }
@@ -366,7 +366,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         changed(pool).waiting.push_back(index);
     }
 
-    void route_again() {
+    void reroute_waiting_calls() {
         for (std::size_t pool = 0; pool < _pools.size(); ++pool) {
             for (const std::uint32_t index : std::exchange(_pools[pool].waiting, {})) {
                 wait_in(_codec->pool_of(_clients[index].call), index);

@@ -33,7 +33,7 @@ struct Plan : PhasePlan {
     std::uint32_t clients_per_store = 1;  ///< minimum per thread and store; limits the number of threads
     std::uint32_t connections = 1;        ///< connections per store, divided among the threads; at least one each
     std::uint32_t batch_limit = 128;
-    bool repeats_writes =
+    bool retries_inserts =
         false;  ///< whether an insert without a response may be sent again; safe in a load, where nothing else writes
     std::string key_prefix;
     std::string key_end;            ///< exclusive end of the table's key range

@@ -34,7 +34,7 @@ struct Transaction {
     std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
     std::vector<std::string> keys;    ///< the keys to commit, or to roll back
     std::vector<std::string> others;  ///< secondary keys to commit after `keys`, which include the primary
-    std::uint32_t repeats = 0;        ///< retries of the whole transaction
+    std::uint32_t retry_count = 0;    ///< retries of the whole transaction
     bool has_locks = false;           ///< a prewrite has succeeded
     bool is_plain = false;            ///< a store has rejected one-phase commit and async commit
     bool may_commit_itself = false;   ///< a prewrite was sent that can commit without another request

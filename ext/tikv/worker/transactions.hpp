@@ -40,7 +40,7 @@ class Transactions {
 
     /// Begin the transaction of a client whose operation is ready.
     void begin_transaction(Client& client, std::uint32_t index) {
-        client.transaction->repeats = 0;
+        client.transaction->retry_count = 0;
         begin_anew(client, index);
     }
 
@@ -199,12 +199,12 @@ class Transactions {
             settle(client, index, error, detail, now);
             return false;
         }
-        const bool may_repeat =
-            client.call != nullptr ? client.call->transaction.is_alone : txn.repeats < options().retries;
-        if (outcome == Outcome::failed && error == kWriteConflict && may_repeat && client.deadline_ns > now &&
+        const bool may_retry =
+            client.call != nullptr ? client.call->transaction.is_alone : txn.retry_count < options().retries;
+        if (outcome == Outcome::failed && error == kWriteConflict && may_retry && client.deadline_ns > now &&
             !self()._is_force_stopping) {
             remove_locks(client);
-            ++txn.repeats;
+            ++txn.retry_count;
             self().make_fresh(client);
             if (client.batch != nullptr) {
                 client.batch->begin(client.batch->count);

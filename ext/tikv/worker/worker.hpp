@@ -357,7 +357,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     /// Whether the client's request may be sent again although an earlier attempt may have been applied.
     [[nodiscard]] bool may_send_twice(const Client& client) const noexcept {
         return !client.writes() || _plan.transactions.are_on ||
-               (_plan.repeats_writes && client.op.kind == OpKind::insert);
+               (_plan.retries_inserts && client.op.kind == OpKind::insert);
     }
 
     void attempt_failed(Client& client, std::uint32_t index, std::string_view name, std::string_view detail,

@@ -125,7 +125,7 @@ class EngineConnections(NativeEngine):
         """Connect new pools, and stop reconnecting the pools that are missing from ``sizes``."""
         self._add_pools(sizes)
         for slot in self._slots:
-            self._make_again(slot)
+            self._schedule_reconnect(slot)
 
     def _add_pools(self, sizes: Mapping[int, int]) -> None:
         self._pools = set(sizes)
@@ -163,7 +163,7 @@ class EngineConnections(NativeEngine):
             raise failure
         self._loop.add_reader(self.engine.lost_fd(), self._take_lost)
         for slot in self._slots:
-            self._make_again(slot)
+            self._schedule_reconnect(slot)
 
     async def _make(self, slot: _Slot) -> None:
         with closing(Wire()) as wire, logging_to(self._log):
@@ -183,7 +183,7 @@ class EngineConnections(NativeEngine):
             if not slot.is_outdated:
                 self._log.lost(slot.server)
             self._server.lost(slot.pool)
-            self._make_again(slot)
+            self._schedule_reconnect(slot)
 
     def _cancel_unanswered(self) -> None:
         for ticket, fd in self.engine.take_unanswered():
@@ -191,7 +191,7 @@ class EngineConnections(NativeEngine):
             assert cancel_call is not None
             cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
 
-    def _make_again(self, slot: _Slot) -> None:
+    def _schedule_reconnect(self, slot: _Slot) -> None:
         if not (self._is_cancelled or slot.is_open or slot.making) and slot.pool in self._pools:
             slot.making = self._loop.create_task(self._keep_trying(slot))
 

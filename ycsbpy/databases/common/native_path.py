@@ -127,7 +127,7 @@ class ServerAdapter(EngineAdapter):
         from ycsbpy.databases.common.engine_connections import EngineConnections
 
         self.table, self.is_load, self.batch = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
-        del plan["strict"], plan["repeats_writes"]
+        del plan["strict"], plan["retries_inserts"]
         is_closed_loop_run = not self.is_load and plan["schedule"] is None
         threads = threads or self.default_threads(plan["clients"], is_closed_loop_run=is_closed_loop_run)
         threads = min(threads, plan["clients"])

@@ -7,12 +7,12 @@ from typing import Any
 
 from ycsbpy.databases.mongodb.scenario_commands import Effect, command_of
 
-__all__ = ["can_repeat"]
+__all__ = ["is_idempotent"]
 
 _SETTING = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet", "$min", "$max"})
 
 
-def can_repeat(time_series: Collection[str], arguments: Any) -> bool:
+def is_idempotent(time_series: Collection[str], arguments: Any) -> bool:
     """Return whether a resumed load can safely repeat the ``db.command`` call with these arguments.
 
     A resumed load skips documents whose ``_id`` exists. That fails in the ``time_series`` collections, where ``_id`` is

@@ -15,7 +15,7 @@ from pymongo.errors import InvalidName
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, documents_of
-from ycsbpy.databases.mongodb.repeatable import can_repeat
+from ycsbpy.databases.mongodb.repeatable import is_idempotent
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.own_tables import ScenarioTableManager
@@ -122,7 +122,7 @@ class MongoTables(ScenarioTableManager):
     async def is_spread(self) -> bool:
         return is_router(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
 
-    async def repeatable_calls(self) -> Callable[[Any], bool]:
+    async def idempotency_predicate(self) -> Callable[[Any], bool]:
         listing = {
             "listCollections": 1,
             "filter": {"type": "timeseries"},
@@ -130,7 +130,7 @@ class MongoTables(ScenarioTableManager):
             "authorizedCollections": True,
         }
         time_series = documents_of(await self._catalog.run_in_session(partial(self._database.command, listing)))
-        return partial(can_repeat, [found["name"] for found in time_series])
+        return partial(is_idempotent, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:
         if name == METADATA_COLLECTION or name.startswith("system."):

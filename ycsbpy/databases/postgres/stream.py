@@ -124,14 +124,14 @@ class Stream(asyncio.Protocol):
         self._end = exc or ConnectionError("it has closed the connection")
         self._has_news.set()
 
-    def hand_over(self, protocol: asyncio.Protocol, repeated: bytes) -> Any:
+    def hand_over(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
         """Transfer the connection to ``protocol``, as if that had sent the startup message. Return its transport."""
         transport: Any = _TransportAfterStartup(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
         if self._end is None:
             self._transport.set_protocol(protocol)
-        protocol.data_received(repeated + self._unread)
+        protocol.data_received(replayed_message + self._unread)
         if self._end is not None:
             protocol.connection_lost(self._end)
         return transport
@@ -171,17 +171,17 @@ class _TransportAfterStartup:
 class _LoopWithConnection:
     """An event loop proxy whose ``create_connection`` returns an already connected stream."""
 
-    def __init__(self, stream: Stream, repeated: bytes) -> None:
+    def __init__(self, stream: Stream, replayed_message: bytes) -> None:
         self._loop = asyncio.get_running_loop()
         self._stream: Stream | None = stream
-        self._repeated = repeated
+        self._replayed_message = replayed_message
 
     async def create_connection(self, new_protocol: Callable[[], asyncio.Protocol], *_address: object) -> Any:
         stream, self._stream = self._stream, None
         if stream is None:
             raise ConnectionError("ycsbpy cancels statements itself")
         protocol = new_protocol()
-        return stream.hand_over(protocol, self._repeated), protocol
+        return stream.hand_over(protocol, self._replayed_message), protocol
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._loop, name)

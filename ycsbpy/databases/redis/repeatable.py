@@ -7,7 +7,7 @@ from typing import Any
 from ycsbpy._native.channels import command_word
 from ycsbpy.databases.redis.scenario_commands import CommandTable, Words, check_words
 
-__all__ = ["can_repeat"]
+__all__ = ["is_idempotent"]
 
 _SETTING = frozenset(
     """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
@@ -15,13 +15,13 @@ _SETTING = frozenset(
 )
 
 
-def can_repeat(commands: CommandTable, arguments: Any) -> bool:
+def is_idempotent(commands: CommandTable, arguments: Any) -> bool:
     """Return whether the command or pipeline in the arguments of ``db.command`` is idempotent."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
-    return all(_can_repeat_command(commands, words) for words in pipeline)
+    return all(_is_idempotent_command(commands, words) for words in pipeline)
 
 
-def _can_repeat_command(commands: CommandTable, words: Words) -> bool:
+def _is_idempotent_command(commands: CommandTable, words: Words) -> bool:
     check_words(words)
     info = commands.find(words)
     if info.name == "ZADD":

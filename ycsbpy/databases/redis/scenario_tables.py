@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.values import printable
 from ycsbpy.databases.redis.catalog import PROGRESS_S
 from ycsbpy.databases.redis.layouts import metadata_key
-from ycsbpy.databases.redis.repeatable import can_repeat
+from ycsbpy.databases.redis.repeatable import is_idempotent
 from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import counted
@@ -66,8 +66,8 @@ class RedisPrefixes(ScenarioTableManager):
     async def is_spread(self) -> bool:
         return self._catalog.is_cluster
 
-    async def repeatable_calls(self) -> Callable[[Any], bool]:
-        return partial(can_repeat, await self._catalog.commands())
+    async def idempotency_predicate(self) -> Callable[[Any], bool]:
+        return partial(is_idempotent, await self._catalog.commands())
 
     async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """Yield pages of the keys with a prefix. Skips ycsbpy's metadata, which a prefix such as ``y`` would match."""

@@ -298,7 +298,7 @@ class RedisSession(Session):
                 if exchange.has_errors:
                     response = await self._follow_redirects(part, response)
                     if _is_postponed(response) and _is_last_of_its_slot(part, parts):
-                        response = await self._repeat_postponed(part, response, began_ns)
+                        response = await self._retry_after_tryagain(part, response, began_ns)
                     failures += self._failures_in(part, response)
                 part.commands[0].counts.bytes_read += exchange.bytes_read
             replies += response
@@ -335,7 +335,7 @@ class RedisSession(Session):
             replies = await self._send_again(part, needs_asking=redirect.needs_asking)
         return replies
 
-    async def _repeat_postponed(self, part: _Part, replies: list[Any], began_ns: int) -> list[Any]:
+    async def _retry_after_tryagain(self, part: _Part, replies: list[Any], began_ns: int) -> list[Any]:
         """Retry after ``TRYAGAIN`` until all keys are on one node, or the call times out.
 
         A node that is still importing the slot redirects to the slot's owner, so the retry can go to either node.

@@ -46,13 +46,13 @@ class KeyCalls(AutoCommit):
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
         checked_keys([key])
-        return await self._repeat_after_conflicts(lambda: self._table.value(self._session, key))
+        return await self._retry_on_conflict(lambda: self._table.value(self._session, key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         wanted = checked_keys(keys)
         if not fits_one_statement(dict.fromkeys(wanted)):
             return await super().get_many(wanted)
-        return dict(_pairs(await self._repeat_after_conflicts(lambda: self._table.read(self._session, wanted))))
+        return dict(_pairs(await self._retry_on_conflict(lambda: self._table.read(self._session, wanted))))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
@@ -60,20 +60,20 @@ class KeyCalls(AutoCommit):
         def scan() -> Awaitable[list[Stored]]:
             return self._table.scan(self._session, start, end, count, reverse=reverse, keys_only=keys_only)
 
-        return _pairs(await self._repeat_after_conflicts(scan))
+        return _pairs(await self._retry_on_conflict(scan))
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         _refuse_ttl(ttl)
         values = checked_pairs(pairs)
         if fits_one_statement(values):
-            await self._repeat_after_conflicts(lambda: self._table.put(self._session, values))
+            await self._retry_on_conflict(lambda: self._table.put(self._session, values))
         else:
             await super().put_many(values)
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
         deleted = checked_keys(keys)
         if fits_one_statement(dict.fromkeys(deleted)):
-            await self._repeat_after_conflicts(lambda: self._table.delete(self._session, deleted))
+            await self._retry_on_conflict(lambda: self._table.delete(self._session, deleted))
         else:
             await super().delete_many(deleted)
 
@@ -96,9 +96,9 @@ class KeyCalls(AutoCommit):
                 raise write_conflict()
             return has_written, before
 
-        return await self._repeat_after_conflicts(swap)
+        return await self._retry_on_conflict(swap)
 
-    async def _repeat_after_conflicts(self, call: Callable[[], Awaitable[ResultT]]) -> ResultT:
+    async def _retry_on_conflict(self, call: Callable[[], Awaitable[ResultT]]) -> ResultT:
         """Retry a call after conflicts until the timeout. Even a single statement can be a deadlock victim."""
         deadline = time.monotonic() + self._seconds
         while True:

@@ -172,7 +172,7 @@ class TraceStream:
 
     def __init__(self, paths: Sequence[FilePath], table: str) -> None:
         self._paths, self._table = paths, table
-        self._requests, self._next = self._repeated(), 0
+        self._requests, self._next = self._cycle_requests(), 0
         self.error = ""
         self.before_error = 0
         """The number of operations before the invalid line."""
@@ -181,7 +181,7 @@ class TraceStream:
         """Return the operation at an index. Access is fast as long as the indexes increase."""
         if number < self._next:
             self.close()
-            self._requests, self._next = self._repeated(), 0
+            self._requests, self._next = self._cycle_requests(), 0
         skipped, self._next = number - self._next, number + 1
         return next(islice(self._requests, skipped, None))
 
@@ -189,7 +189,7 @@ class TraceStream:
         """Close the file."""
         self._requests.close()
 
-    def _repeated(self) -> Generator[Request, None, None]:
+    def _cycle_requests(self) -> Generator[Request, None, None]:
         while True:
             with closing(TraceReader(self._paths, self._table)) as reader:
                 requests = iter(reader)

@@ -244,7 +244,7 @@ def test_large_rows_and_many_clients_over_tls(certificates: Path) -> None:
             asking = {"tikv.ca": certificates / "ca.pem"}
             values = {"fieldlength": 60_000, "fieldcount": 2, "recordcount": 200}
             arguments: dict[str, Any] = {"tls": pem(certificates, "ca"), "clients": 32, "threads": 2, "connections": 4}
-            arguments |= {"repeats_writes": True, "timeout_ns": 20_000_000_000, "count": 200}
+            arguments |= {"retries_inserts": True, "timeout_ns": 20_000_000_000, "count": 200}
             loading = source_of(insertproportion=1, **values)
             ended = await asyncio.to_thread(run_engine, cluster.pd, loading, asking, **arguments)
             assert ended.counts == {(OpKind.INSERT, Outcome.OK): 200}

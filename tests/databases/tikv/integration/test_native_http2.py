@@ -43,7 +43,7 @@ def inserts(fault: str, **arguments: Any) -> tuple[Ended, H2Store]:
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_load_writes_again_what_was_lost(fault: str) -> None:
-    ended, store = inserts(fault, domain=DOMAIN_LOAD, repeats_writes=True)
+    ended, store = inserts(fault, domain=DOMAIN_LOAD, retries_inserts=True)
     assert ended.counts == {OK: COUNT}
     assert ended.errors == []
     assert store.connections == 2

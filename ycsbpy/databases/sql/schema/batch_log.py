@@ -54,7 +54,7 @@ class BatchLog(NamedTuple):
             is_torn=not all(entries),
             begin_entry=lambda first: (insert, (self.key, str(first), str(first))),
             finish_entry=lambda batch: (update, (self.key, str(batch.start), str(batch.stop))),
-            read_again=self.read,
+            reload=self.read,
             compact=self.compact,
         )
 

@@ -125,7 +125,7 @@ class Objects(ABC):
     async def body_of(self, routine: DatabaseObject) -> str:
         """Return the source code of a function or procedure; empty if the server hides it."""
 
-    async def find_again(self, objects: Collection[DatabaseObject]) -> dict[tuple[str, str], DatabaseObject]:
+    async def refetch(self, objects: Collection[DatabaseObject]) -> dict[tuple[str, str], DatabaseObject]:
         """Fetch the objects that currently have the names of ``objects``, keyed by ``key_of``."""
         found = await self.find_by_names(objects)
         keys = set(map(key_of, objects))
@@ -137,7 +137,7 @@ class Objects(ABC):
 
     async def still_there(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
         """Return the recorded objects that still exist and have not been replaced."""
-        present = await self.find_again(recorded)
+        present = await self.refetch(recorded)
         then = {key_of(each): each.identity for each in recorded}
         same = set(await self.same(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]

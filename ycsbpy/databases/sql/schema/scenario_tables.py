@@ -160,7 +160,7 @@ class SqlTables(ScenarioTableManager):
     async def load_log(self, table: str) -> LoadLog:
         return await (await BatchLog.of(self._dialect, self._catalog, table)).read()
 
-    async def repeatable_calls(self) -> Callable[[Any], bool]:
+    async def idempotency_predicate(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:

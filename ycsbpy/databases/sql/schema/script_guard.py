@@ -43,7 +43,7 @@ class ScriptGuard(Guard):
     """Protects the user's objects from the SQL of one schema hook. ``ScriptSession`` passes each text through it."""
 
     may_be_at_work = False
-    is_repeatable = True
+    is_retryable = True
     _state: SessionState
     _ledger: Ledger
 
@@ -271,13 +271,13 @@ class ScriptGuard(Guard):
                 continue
             for target in self._ledger.targets(Mention(action, statement.path), found):
                 is_allowed = self._ledger.may_change(target) or (is_trusted and target.kind != "schema")
-                if not is_allowed and not await self._repeats_routine(action, statement, target):
+                if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
                     return f"{action.verb.value} {target}, {_NOT_OWNED_MESSAGE}"
                 if not is_trusted and (victim := await self._taken_along(action, target)):
                     return f"{action.verb.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
         return ""
 
-    async def _repeats_routine(self, action: Action, statement: Statement, target: DatabaseObject) -> bool:
+    async def _is_routine_unchanged(self, action: Action, statement: Statement, target: DatabaseObject) -> bool:
         """Return whether ``CREATE OR REPLACE`` leaves a routine's code unchanged. The routine then keeps its owner."""
         if action.verb is not Verb.REPLACES or action.family != "function":
             return False
@@ -352,7 +352,7 @@ class ScriptGuard(Guard):
             self._has_run_code = True
         self.may_be_at_work |= not is_certain
 
-    def may_be_repeated(self, statement: Statement) -> bool:
+    def may_have_run_before(self, statement: Statement) -> bool:
         """Return whether an earlier ``after_load`` call may already have executed this statement."""
         return self.rights.sent_before is None or _checksum(statement) in self.rights.sent_before
 
@@ -386,7 +386,7 @@ class ScriptGuard(Guard):
         if not self.rights.purpose.is_of_load:
             return Holdings(list(tables), owned, kept, of_before_run=new)
         if await self._objects.add_ownership_markers(new):
-            new = list((await self._objects.find_again(new)).values())
+            new = list((await self._objects.refetch(new)).values())
         return Holdings(list(tables), [*owned, *new], kept)
 
     def _is_claimable(self, table: DatabaseObject, *, has_failed: bool) -> bool:

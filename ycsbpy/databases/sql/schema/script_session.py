@@ -184,9 +184,9 @@ async def _send(
     transaction, which any error aborts on PostgreSQL.
     """
     text, notify = statement.step.text, guard.rights.notify
-    may_be_repeated = guard.may_be_repeated(statement)
+    may_be_repeated = guard.may_have_run_before(statement)
     await guard.sending(statement)
-    guard.is_repeatable &= _is_idempotent(statement)
+    guard.is_retryable &= _is_idempotent(statement)
     try:
         rows = await (_send_after_earlier_job(send, session.sessions.seconds) if may_be_repeated else send())
     except StatementError as error:
